@@ -11,6 +11,7 @@ mod argument;
 mod building;
 mod cell;
 mod command;
+mod follower;
 mod fork;
 mod reading;
 mod timeline;
@@ -23,6 +24,10 @@ pub use argument::{ArgumentError, InputForm, selection_from_json};
 pub use building::{Progress, Quarantined, Rehearsal};
 pub use cell::Cell;
 pub use command::{Command, Outcome, Pending};
+pub use follower::{
+    BackendRead, CommandStage, FeedPace, FollowerError, FollowerOutput, FollowerProgress,
+    FollowerState, FollowerStatus, FollowerStep, HttpHeader, HttpRequest, KeptEvents,
+};
 pub use fork::{Edit, Inserted, NewEvent};
 pub use reading::{Answer, AsOf, Batch, Explain, Index, Query, RowError, Violation, moment};
 pub use timeline::{AtTime, Cause, Contribution, Diff, RowHistory, SourceRow, Why, Written};

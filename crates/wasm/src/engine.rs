@@ -351,7 +351,9 @@ impl Engine {
 }
 
 /// Returns the text of an engine's definitions, for `everview/devtools`.
-#[wasm_bindgen(js_name = definitionsText, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = definitionsText)]
 pub fn definitions_text(engine: &Engine) -> String {
     engine.definitions_text.clone()
 }

@@ -1,29 +1,34 @@
-//! The client that `live.js` drives.
+//! The client that the package's `Connection` drives. `inputs` has a method for each thing that can happen to it.
+
+mod inputs;
 
 use std::mem::take;
 
 use everview_core::{Digest, Position, Timestamp};
 use everview_sync::client::{
-    AnswerHead, BackendCall, BackendInput, CachedTables, Client, ClientInput, ClientOutput,
-    CommandStage, EventPage, FeedPace, Identity, Predictions, PushOutcome, Status, Target,
+    CachedTables, Client, ClientInput, ClientOutput, CommandStage, Identity, Predictions, Status,
+    Target,
 };
 use everview_sync::definitions;
-use everview_sync::javascript::{Command, Outcome, moment};
-use js_sys::{Array, ArrayBuffer, Date, Math, Reflect, Uint8Array};
+use everview_sync::javascript::{FollowerOutput, FollowerState, FollowerStep, KeptEvents, moment};
+use js_sys::{Array, Date, Math, Uint8Array};
+use tsify::Ts;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::argument;
 use crate::decider::ANONYMOUS;
-use crate::engine::{Engine, exact, number, parse};
+use crate::engine::{Engine, number, parse};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
 
 /// The number of events that one step folds into new views.
 const BUILD_STEP_EVENTS: usize = 5_000;
 
-/// Decides what a connection does. Programs have no access to it.
-#[wasm_bindgen(skip_typescript)]
+/// Decides what a connection does.
+///
+/// @internal
+#[wasm_bindgen]
 #[derive(Debug)]
 pub struct Follower {
     client: Client,
@@ -41,28 +46,58 @@ pub struct Follower {
     is_unsettled: bool,
     /// The bytes that have arrived since the engine last got events.
     unread: usize,
+    /// The state that was returned last.
+    reported: Option<FollowerState>,
+    /// The engine's exception that has ended the connection.
+    exception: Option<JsValue>,
 }
 
 #[wasm_bindgen]
 impl Follower {
-    /// Sets what is followed. `options` has `hasViews`, `messages`, `start`, and the text of the definitions as `app`.
-    /// With `isBackend` it has only `pollMs`, and the address is the name of the backend.
-    pub fn begin(&mut self, addresses: Vec<String>, options: &JsValue, now: f64) {
-        let option = |name: &str| Reflect::get(options, &name.into()).unwrap_or_default();
-        let seed = Math::random().to_bits();
-        if option("isBackend").is_truthy() {
-            let poll_ms = option("pollMs").as_f64().map(argument::count);
-            let poll_ms = poll_ms.map(|it| it.try_into().unwrap_or(u32::MAX));
-            self.client = Client::of_backend(&addresses.concat(), poll_ms, seed, moment(now));
-            return;
+    /// Returns a follower of nothing.
+    #[expect(clippy::new_without_default, reason = "only JavaScript makes one")]
+    #[wasm_bindgen(constructor)]
+    pub fn new() -> Self {
+        Self {
+            client: Client::new(Target::default(), 0, moment(0.0)),
+            has_views: false,
+            identity: Identity::default(),
+            keys: Vec::new(),
+            rewinds: 0,
+            changes: 0,
+            is_building: false,
+            is_unsettled: false,
+            unread: 0,
+            reported: None,
+            exception: None,
         }
-        let mut target = Target::nodes(addresses);
-        target.starts_from_snapshot = option("start") == "snapshot";
-        target.has_views = option("hasViews").is_truthy();
-        target.may_be_other = option("messages").is_truthy();
-        target.app = option("app").as_string().map(|text| Digest::of(text.as_bytes()).to_string());
-        self.has_views = target.has_views;
-        self.client = Client::new(target, seed, moment(now));
+    }
+
+    /// Begins to follow the nodes of a [`Target`]. `app` is the text of an application's definitions.
+    #[wasm_bindgen(js_name = followNodes)]
+    pub fn follow_nodes(
+        &mut self,
+        now: f64,
+        #[wasm_bindgen(unchecked_param_type = "readonly string[]")] urls: Vec<String>,
+        app: Option<String>,
+        has_views: bool,
+        starts_from_snapshot: bool,
+        may_be_other: bool,
+    ) {
+        let mut target = Target::nodes(urls);
+        target.starts_from_snapshot = starts_from_snapshot;
+        target.has_views = has_views;
+        target.may_be_other = may_be_other;
+        target.app = app.map(|text| Digest::of(text.as_bytes()).to_string());
+        self.has_views = has_views;
+        self.client = Client::new(target, Math::random().to_bits(), moment(now));
+    }
+
+    /// Begins to follow a backend.
+    #[wasm_bindgen(js_name = followBackend)]
+    pub fn follow_backend(&mut self, now: f64, name: &str, poll_ms: Option<f64>) {
+        let poll_ms = poll_ms.map(|it| argument::count(it).try_into().unwrap_or(u32::MAX));
+        self.client = Client::of_backend(name, poll_ms, Math::random().to_bits(), moment(now));
     }
 
     /// Lets a client that has just begun keep, and go on from a kept head and its events if there are some, maybe with
@@ -72,7 +107,7 @@ impl Follower {
         &mut self,
         engine: &mut Engine,
         head: Option<String>,
-        blocks: &Array,
+        #[wasm_bindgen(unchecked_param_type = "readonly Uint8Array[]")] blocks: &Array,
         tables: Option<Vec<u8>>,
         covered_blocks: usize,
     ) -> bool {
@@ -104,11 +139,9 @@ impl Follower {
         }
     }
 
-    /// Returns the parts of [`Client::kept`] as a list, if there are any.
-    pub fn kept(&mut self) -> JsValue {
-        self.client.kept().map_or(JsValue::UNDEFINED, |kept| {
-            list(&[kept.head.into(), exact(kept.count).into(), kept.unchanged.map(exact).into()])
-        })
+    /// Returns [`Client::kept`].
+    pub fn kept(&mut self) -> Result<Option<Ts<KeptEvents>>, JsValue> {
+        self.client.kept().map(|kept| out(&kept.into())).transpose()
     }
 
     /// Returns [`Client::kept_block`].
@@ -131,87 +164,10 @@ impl Follower {
         tables
     }
 
-    /// Handles an input: its kind, the number of its request or ticket, a text and another value.
-    /// Returns the state, followed by the outputs. Throws `argument-invalid` for a command.
-    pub fn step(&mut self, engine: &mut Engine, now: f64, input: &Array) -> Result<Array, JsValue> {
-        let now = moment(now);
-        let text = input.get(2).as_string();
-        let value = input.get(3);
-        let request = argument::count(input.get(1).as_f64().unwrap_or_default()) as u64;
-        // In jsdom, the bytes from `fetch` are no instance of the global `Uint8Array`.
-        let bytes = ArrayBuffer::is_view(&value).then(|| Uint8Array::to_vec(value.unchecked_ref()));
-        let bytes = bytes.unwrap_or_default();
-        let text = text.as_deref();
-        let count = value.as_f64().map(|it| moment(it).millis());
-        let command = &mut None;
-        let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
-        let head = AnswerHead { status, headers: text.unwrap_or("") };
-        let kind = input.get(0).as_string().unwrap_or_default();
-        if let Some(input) = backend_input(&kind, request, text) {
-            self.client.step_backend(now, input);
-            return Ok(self.report(engine, now, text.map_or(0, str::len)));
-        }
-        let input = match &*kind {
-            "wake" => ClientInput::Wake,
-            "renew" => ClientInput::Renew,
-            "stream" => ClientInput::Pace(FeedPace::Stream),
-            "poll" => ClientInput::Pace(FeedPace::Poll),
-            "away" => ClientInput::Pace(FeedPace::Away),
-            "sent" => ClientInput::Sent { request },
-            "checked" => ClientInput::Checked { request, head },
-            "head" => ClientInput::Head { request, head },
-            "bytes" => ClientInput::Bytes { request, bytes: &bytes },
-            "end" => ClientInput::End { request, error: text },
-            "resume" => ClientInput::Resume { id: text, retry_ms: count },
-            "sync" => {
-                // A backend, or a node with a source, responds with all that its database had, so no event comes later.
-                let is_final =
-                    self.client.has_backend() || self.client.is_source_current().is_some();
-                let stage = if is_final { CommandStage::Done } else { CommandStage::Overdue };
-                self.keys.push((request, text.unwrap_or("").into(), stage));
-                ClientInput::Send { ticket: request, command: None }
-            }
-            "past" => {
-                self.load_past(engine, value.as_f64().map_or(usize::MAX, argument::count));
-                ClientInput::Tick
-            }
-            "send" => {
-                let command = command.insert(argument::read(&value, Command::from_json)?);
-                self.show(engine, request, command, text)
-            }
-            "written" => ClientInput::Written { ticket: request },
-            "cancel" => ClientInput::Cancel { ticket: self.finish(engine, request) },
-            "close" => ClientInput::Close { problem: text },
-            _ => ClientInput::Tick,
-        };
-        self.client.step(now, input);
-        Ok(self.report(engine, now, bytes.len()))
-    }
-
-    /// Carries out all that follows from a step in which so many bytes have come.
-    fn report(&mut self, engine: &mut Engine, now: Timestamp, bytes: usize) -> Array {
-        let mut report = Array::of1(&JsValue::NULL);
-        let mut done = self.receive(engine, bytes);
-        loop {
-            if let Err(error) = done {
-                // The engine outlives its connection.
-                self.load_past(engine, usize::MAX);
-                self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });
-                report.push(&list(&["thrown".into(), 0.into(), error]));
-            }
-            let Some(output) = self.client.next_output() else { break };
-            done = self.carry_out(engine, output).map(|entry| _ = entry.map(|it| report.push(&it)));
-        }
-        if take(&mut self.is_unsettled) {
-            let head = engine.inner.head();
-            engine.predict(Predictions::settle);
-            self.changes += u32::from(head != engine.inner.head());
-        }
-        while let Some(call) = self.client.next_call() {
-            report.extend(call_entry(call));
-        }
-        report.set(0, self.state(now));
-        report
+    /// Returns the exception of the output `thrown`, which is no plain data.
+    #[wasm_bindgen(js_name = takeException)]
+    pub fn take_exception(&mut self) -> JsValue {
+        self.exception.take().unwrap_or_default()
     }
 
     /// Returns sentences about views whose rows differ from the server's.
@@ -228,21 +184,42 @@ impl Follower {
 }
 
 impl Follower {
-    pub(crate) fn new() -> Self {
-        let client = Client::new(Target::default(), 0, moment(0.0));
-        let keys = Vec::new();
-        let identity = Identity::default();
-        Self {
-            client,
-            has_views: false,
-            identity,
-            keys,
-            rewinds: 0,
-            changes: 0,
-            is_building: false,
-            is_unsettled: false,
-            unread: 0,
+    /// Carries out all that follows from an input with which so many bytes have come.
+    fn report(
+        &mut self,
+        engine: &mut Engine,
+        now: Timestamp,
+        bytes: usize,
+    ) -> Result<Ts<FollowerStep>, JsValue> {
+        let mut outputs = Vec::new();
+        let mut done = self.receive(engine, bytes);
+        loop {
+            if let Err(error) = done {
+                // The engine outlives its connection.
+                self.load_past(engine, usize::MAX);
+                self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });
+                self.exception.get_or_insert(error);
+                outputs.push(FollowerOutput::Thrown);
+            }
+            let Some(output) = self.client.next_output() else { break };
+            done = self.carry_out(engine, output).map(|own| _ = own.map(|it| outputs.push(it)));
         }
+        if take(&mut self.is_unsettled) {
+            let head = engine.inner.head();
+            engine.predict(Predictions::settle);
+            self.changes += u32::from(head != engine.inner.head());
+        }
+        while let Some(call) = self.client.next_call() {
+            outputs.push(call.into());
+        }
+        let delay = if self.is_building { 0 } else { self.client.until().millis_since(now) };
+        let state = Some(self.state()).filter(|state| self.reported.as_ref() != Some(state));
+        let step = FollowerStep { outputs, state, delay_ms: delay.unsigned_abs() };
+        let result = out(&step)?;
+        if step.state.is_some() {
+            self.reported = step.state;
+        }
+        Ok(result)
     }
 
     /// Predicts a command unless the log has events with its key, and returns the input that queues it.
@@ -310,39 +287,25 @@ impl Follower {
         Ok(())
     }
 
-    /// Carries out an output, or returns it for `live.js`: its kind, its number and its values.
+    /// Carries out an output, or returns it for the connection.
     fn carry_out(
         &mut self,
         engine: &mut Engine,
         output: ClientOutput,
-    ) -> Result<Option<JsValue>, JsValue> {
-        let (kind, number, one, other): (_, _, JsValue, JsValue) = match output {
-            ClientOutput::Fetch(fetch) => {
-                let headers =
-                    fetch.headers.into_iter().map(|(name, it)| list(&[name.into(), it.into()]));
-                let headers = headers.collect::<Array>().into();
-                let parts = list(&[headers, fetch.body.into(), fetch.check.into()]);
-                ("fetch", fetch.request, fetch.address.into(), parts)
-            }
-            ClientOutput::Abort(request) => ("abort", request, JsValue::NULL, JsValue::NULL),
-            ClientOutput::Messages { is_first } => ("messages", 0, is_first.into(), JsValue::NULL),
-            ClientOutput::Ready { is_node } => ("done", 0, is_node.into(), JsValue::NULL),
+    ) -> Result<Option<FollowerOutput>, JsValue> {
+        Ok(Some(match output {
+            ClientOutput::Fetch(fetch) => fetch.into(),
+            ClientOutput::Abort(request) => FollowerOutput::Abort { request },
+            ClientOutput::Messages { is_first } => FollowerOutput::Messages { is_first },
+            ClientOutput::Ready { is_node } => FollowerOutput::Ready { has_log: is_node },
             ClientOutput::Decided { ticket, outcome } => {
-                match (self.finish(engine, ticket), outcome) {
-                    (_, Ok(it)) => {
-                        ("done", ticket, out(&Outcome::from(it))?.js_value(), JsValue::NULL)
-                    }
-                    (_, Err(error)) => {
-                        let details = list(&[
-                            error.message.into(),
-                            error.field.into(),
-                            error.breakage.into(),
-                        ]);
-                        ("undecided", ticket, error.code.into(), details)
-                    }
+                self.finish(engine, ticket);
+                match outcome {
+                    Ok(outcome) => FollowerOutput::Decided { ticket, outcome: outcome.into() },
+                    Err(error) => FollowerOutput::Undecided { ticket, error: error.into() },
                 }
             }
-            ClientOutput::Failed(error) => ("failed", 0, error.code.into(), error.message.into()),
+            ClientOutput::Failed(error) => FollowerOutput::Failed(error.into()),
             ClientOutput::Opened { definitions, .. } if !self.has_views => {
                 engine.inner.expect_server_views(&parse(&definitions)?);
                 return engine.define(&definitions).map(|()| None);
@@ -359,79 +322,42 @@ impl Follower {
                 return Ok(None);
             }
             _ => return Ok(None),
-        };
-        Ok(Some(list(&[kind.into(), exact(number).into(), one, other])))
+        }))
     }
 
-    /// Notes that a ticket leaves the queue, and returns the ticket.
-    fn finish(&mut self, engine: &mut Engine, ticket: u64) -> u64 {
+    /// Notes that a ticket leaves the queue.
+    fn finish(&mut self, engine: &mut Engine, ticket: u64) {
         if let Some(at) = self.keys.iter().position(|(known, ..)| *known == ticket) {
             let (_, key, stage) = self.keys.remove(at);
             self.is_unsettled |= engine.predict(|all, _| all.set_stage(&key, stage));
         }
-        ticket
     }
 
-    /// Returns the milliseconds until the next step, and the parts of the state.
-    fn state(&self, now: Timestamp) -> JsValue {
-        let Self { client, rewinds, changes, .. } = self;
-        let millis = |time: i64| exact(time.unsigned_abs());
-        let delay = if self.is_building { 0 } else { client.until().millis_since(now) };
-        let heard = (client.status() != Status::Live).then(|| millis(client.heard().millis()));
-        let progress = client.progress();
-        list(&[
-            millis(delay).into(),
-            progress.map(|it| number(it.loaded)).into(),
-            progress.map(|it| number(it.total)).into(),
-            ["live", "stale", "reconnecting", "closed"][client.status() as usize].into(),
-            heard.into(),
-            number(client.position()).into(),
-            (*rewinds).into(),
-            client.node().into(),
-            client.problem().into(),
-            client.reloads().into(),
-            (*changes).into(),
-            client.identity().name.as_deref().into(),
-            client.is_partial().into(),
-            (self.is_building || client.awaits_definitions()).into(),
-            client.outdated_views().join("\0").into(),
-            client.lacks_snapshot().into(),
-            (client.is_source_current() == Some(false) || client.is_behind_since_resume()).into(),
-            client.lacks_past().into(),
-            client.is_loading().into(),
-            client.is_reloading().into(),
-            client.refused_page().into(),
-        ])
-    }
-}
-
-/// Reads an input that is the result of a backend's call. Its text is a page, or the reason for a rejection.
-fn backend_input(kind: &str, request: u64, text: Option<&str>) -> Option<BackendInput> {
-    Some(match kind {
-        "pulled" => BackendInput::Pulled {
-            request,
-            page: EventPage::from_json(text.unwrap_or("undefined")),
-        },
-        "pushed" => {
-            let outcome = text.map_or(PushOutcome::Accepted, |it| PushOutcome::Rejected(it.into()));
-            BackendInput::Pushed { request, outcome }
+    fn state(&self) -> FollowerState {
+        let client = &self.client;
+        let status = client.status();
+        FollowerState {
+            status: status.into(),
+            received_at_ms: (status != Status::Live)
+                .then(|| client.heard().millis().unsigned_abs()),
+            position: client.position().get(),
+            progress: client.progress().map(Into::into),
+            rewinds: self.rewinds.into(),
+            reloads: client.reloads().into(),
+            row_changes: self.changes.into(),
+            node: client.node().map(Into::into),
+            problem: client.problem(),
+            user: client.identity().name.clone(),
+            refused_page: client.refused_page().map(Into::into),
+            outdated_views: client.outdated_views().to_vec(),
+            is_partial: client.is_partial(),
+            has_old_views: self.is_building || client.awaits_definitions(),
+            lacks_snapshot: client.lacks_snapshot(),
+            lacks_latest: client.is_source_current() == Some(false)
+                || client.is_behind_since_resume(),
+            lacks_past: client.lacks_past(),
+            is_loading: client.is_loading(),
+            is_reloading: client.is_reloading(),
         }
-        "changed" => BackendInput::Changed,
-        _ => return None,
-    })
-}
-
-/// Returns a call for `live.js`: its kind, its number, and its cursor or ticket.
-fn call_entry(call: BackendCall) -> Option<JsValue> {
-    let (kind, request, value) = match call {
-        BackendCall::Pull { request, after } => ("pull", request, after.into()),
-        BackendCall::Push { request, ticket, .. } => ("push", request, exact(ticket).into()),
-        BackendCall::Listen { request, after } => ("listen", request, after.into()),
-        _ => return None,
-    };
-    Some(list(&[kind.into(), exact(request).into(), value]))
-}
-
-fn list(values: &[JsValue]) -> JsValue {
-    values.iter().collect::<Array>().into()
+    }
 }

@@ -14,7 +14,9 @@ use crate::engine::{Engine, place};
 
 /// Returns the confirmed events after a position as the JSON of a list of `EventSample`s. Without a position, it has
 /// all events, and one sample stands for those with the same fields.
-#[wasm_bindgen(js_name = eventSamples, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = eventSamples)]
 pub fn event_samples(engine: &Engine, after: Option<f64>) -> String {
     let log = engine.inner.log();
     let last = engine.commands.outbox.position();
@@ -44,25 +46,36 @@ pub fn event_samples(engine: &Engine, after: Option<f64>) -> String {
 }
 
 /// Returns [`everview_core::Engine::later_versions`].
-#[wasm_bindgen(js_name = laterVersions, skip_typescript)]
-pub fn later_versions(engine: &Engine, declared: Vec<String>) -> Vec<String> {
+///
+/// @internal
+#[wasm_bindgen(js_name = laterVersions)]
+pub fn later_versions(
+    engine: &Engine,
+    #[wasm_bindgen(unchecked_param_type = "readonly string[]")] declared: Vec<String>,
+) -> Vec<String> {
     engine.inner.later_versions(&declared).into_iter().map(String::from).collect()
 }
 
 /// Returns [`everview_core::Engine::names_type`].
-#[wasm_bindgen(js_name = namesType, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = namesType)]
 pub fn names_type(engine: &Engine, event_type: &str) -> bool {
     engine.inner.names_type(event_type)
 }
 
 /// Returns the stream of the event at a position.
-#[wasm_bindgen(js_name = streamAt, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = streamAt)]
 pub fn stream_at(engine: &Engine, position: f64) -> Option<String> {
     engine.inner.log().stream_at(place(position)).map(String::from)
 }
 
 /// Quarantines the events at these positions, in place of the last call's. Returns the views that lack one.
-#[wasm_bindgen(js_name = setLaterEvents, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = setLaterEvents)]
 pub fn set_later_events(engine: &mut Engine, positions: Vec<f64>) -> Result<Vec<String>, JsValue> {
     let positions = positions.iter().copied().map(place).collect();
     engine.follow();

@@ -10,8 +10,8 @@
 //! - A result leaves as one text and a tape of numbers (`values`).
 //! - A projector in JavaScript gets a batch of events in one call (`projector`).
 //!
-//! To follow a server, `live.js` provides the network and the clock, and `follower` connects it
-//! with the client of `everview-sync` and with the engine.
+//! To follow a server, the package's `Connection` provides the network and the clock, and `follower`
+//! connects it with the client of `everview-sync` and with the engine.
 //!
 //! At most four files of JavaScript belong to the module. A page requests them all at once, and the
 //! server of wasm-bindgen's test runner may leave a fifth request without a response.
@@ -38,6 +38,8 @@ mod reading;
 mod timeline;
 mod values;
 
+use std::cell::RefCell;
+
 pub use decider::DeciderDefinition;
 #[doc(hidden)]
 pub use domain::set_domain;
@@ -45,10 +47,7 @@ pub use engine::{Engine, definitions_text};
 pub use follower::Follower;
 pub use later_events::{event_samples, later_versions, names_type, set_later_events, stream_at};
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
-pub use live::{
-    connect, follow_with, forget_user, note_posted, predicted_rejections, rule_exceptions,
-    show_posted,
-};
+pub use live::{forget_user, note_posted, predicted_rejections, rule_exceptions, show_posted};
 pub use local_log::{draft_command, draft_input, event_lines};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
@@ -57,12 +56,23 @@ pub use projector::Definition;
 pub use reader::{Reader, end_input, plain_reader, read_part, set_id_prefix};
 use wasm_bindgen::prelude::wasm_bindgen;
 
+thread_local! {
+    static LAST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Returns the message of the module's last panic. The exception that follows one says only `unreachable`.
+///
+/// @internal
+#[wasm_bindgen(js_name = lastPanic)]
+pub fn last_panic() -> Option<String> {
+    LAST_PANIC.with_borrow(Clone::clone)
+}
+
 /// Runs once when the module is loaded, and makes panics readable on the console and in connections.
 #[wasm_bindgen(start)]
 pub fn start() {
     std::panic::set_hook(Box::new(|panic| {
         console_error_panic_hook::hook(panic);
-        // It only stores the message.
-        let _ = live::note_panic(&panic.to_string());
+        LAST_PANIC.set(Some(panic.to_string()));
     }));
 }

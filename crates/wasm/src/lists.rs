@@ -42,7 +42,9 @@ struct MissingRows {
 }
 
 /// Returns the rows of a query, or aggregates over them, at the playhead or at a position.
-#[wasm_bindgen(js_name = findRows, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = findRows)]
 pub fn find_rows(
     engine: &mut Engine,
     query: &JsValue,
@@ -66,7 +68,9 @@ pub fn find_rows(
 
 /// Returns the change of the live list with a number since the last call, or undefined. The first call
 /// opens it.
-#[wasm_bindgen(js_name = pollList, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = pollList)]
 pub fn poll_list(engine: &mut Engine, number: u32, query: &JsValue) -> Result<JsValue, JsValue> {
     let at = engine.lists.partition_point(|(other, _)| *other < number);
     if engine.lists.get(at).is_none_or(|(other, _)| *other != number) {
@@ -80,13 +84,17 @@ pub fn poll_list(engine: &mut Engine, number: u32, query: &JsValue) -> Result<Js
 }
 
 /// Ends the live list with a number, if there is one.
-#[wasm_bindgen(js_name = closeList, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = closeList)]
 pub fn close_list(engine: &mut Engine, number: u32) {
     engine.lists.retain(|(other, _)| *other != number);
 }
 
 /// Returns advice on the spellings in a query that mean something else in `PostgreSQL`.
-#[wasm_bindgen(js_name = spellingAdvice, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = spellingAdvice)]
 pub fn spelling_advice(engine: &mut Engine, query: &JsValue) -> Result<Vec<String>, JsValue> {
     let advice = engine.engine().spelling_advice(&selection(query)?);
     Ok(advice.into_iter().map(String::from).collect())

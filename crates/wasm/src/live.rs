@@ -1,20 +1,17 @@
-//! Engines that follow a server.
-//!
-//! `live.js` has the network and the clock. A [`Follower`] decides what it requests, and what
-//! happens to the response.
+//! The types of an engine that follows a server, and the commands that a program posts itself.
 
 use everview_core::Outcome;
 use everview_core::command::RejectionReason;
 use everview_core::json::quote;
 use everview_sync::client::CommandStage;
-use everview_sync::javascript::{Command, moment};
-use js_sys::{Date, Promise};
+use everview_sync::javascript::{self, Command, moment};
+use js_sys::Date;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
 use crate::engine::Engine;
-use crate::follower::Follower;
+use crate::error::Code;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
@@ -109,53 +106,15 @@ export interface Live extends Engine {
      */
     close(): void;
 }
-
-/**
- * Returns an engine that follows the server at an address such as `http://localhost:4300`, once it
- * has every event. It reconnects by itself, and goes on from its last event. Of a cluster, name any
- * of the nodes: it finds the others, and moves on when one is lost.
- *
- * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and
- * `argument-invalid`, or the code of the server's answer if it refuses.
- */
-export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live>;
 "#;
 
-#[wasm_bindgen(module = "/src/live.js")]
-extern "C" {
-    #[wasm_bindgen(catch)]
-    fn target(url: &JsValue, options: &JsValue, hooks: &JsValue) -> Result<JsValue, JsValue>;
-
-    // Without `catch` the module would import this file itself, which `load.ts` has no way to give it.
-    #[wasm_bindgen(catch)]
-    fn follow(engine: JsValue, follower: JsValue, target: JsValue) -> Result<Promise, JsValue>;
-
-    #[wasm_bindgen(catch, js_name = notePanic)]
-    pub(crate) fn note_panic(message: &str) -> Result<(), JsValue>;
-}
-
-/// Returns an engine that follows a server. `TYPES` has its documentation. `hooks` has the
-/// helpers that `connect.ts` passes to `live.js`.
-#[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
-#[wasm_bindgen(skip_typescript)]
-pub fn connect(url: &JsValue, options: JsValue, hooks: &JsValue) -> Result<Promise, JsValue> {
-    let target = target(url, &options, hooks)?;
-    let engine = Engine::new(None)?;
-    let follower = Follower::new();
-    follow(engine.into(), follower.into(), target)
-}
-
-/// Lets an engine of `host.ts` follow whatever is at a URL. Programs have no access to it.
-#[wasm_bindgen(js_name = followWith, skip_typescript)]
-pub fn follow_with(engine: JsValue, options: JsValue) -> Result<Promise, JsValue> {
-    follow(engine, Follower::new().into(), options)
-}
-
 /// Shows a command that the program sends itself. Returns the reason if its decider rejects it.
-#[wasm_bindgen(js_name = showPosted, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = showPosted)]
 pub fn show_posted(
     engine: &mut Engine,
-    command: &JsValue,
+    #[wasm_bindgen(unchecked_param_type = "Command")] command: &JsValue,
     expected: Option<String>,
 ) -> Result<Option<String>, JsValue> {
     let command = argument::read(command, Command::from_json)?;
@@ -167,23 +126,35 @@ pub fn show_posted(
 }
 
 /// Notes that a server has yet to name the user. Until then, deciders that ask for them predict nothing.
-#[wasm_bindgen(js_name = forgetUser, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = forgetUser)]
 pub fn forget_user(engine: &Engine) {
     engine.commands.environment.user.take();
 }
 
 /// Notes how far such a command has come. Returns true if it is still shown.
-#[wasm_bindgen(js_name = notePosted, skip_typescript)]
-pub fn note_posted(engine: &mut Engine, key: &str, stage: usize) -> bool {
-    let stages = [CommandStage::Accepted, CommandStage::Answered];
-    engine.predict(|predictions, ahead| {
-        predictions.note(ahead, key, stages.get(stage).copied().unwrap_or(CommandStage::Done));
+///
+/// @internal
+#[wasm_bindgen(js_name = notePosted)]
+pub fn note_posted(
+    engine: &mut Engine,
+    key: &str,
+    #[wasm_bindgen(unchecked_param_type = "CommandStage")] stage: &str,
+) -> Result<bool, JsValue> {
+    let stage = javascript::CommandStage::parse(stage).ok_or_else(|| {
+        Code::ArgumentInvalid.error(format_args!("expected a stage, found {stage}"))
+    })?;
+    Ok(engine.predict(|predictions, ahead| {
+        predictions.note(ahead, key, stage);
         predictions.is_shown(key)
-    })
+    }))
 }
 
 /// Returns the reasons for which deciders now reject pending commands: a JSON list of keys with reasons.
-#[wasm_bindgen(js_name = predictedRejections, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = predictedRejections)]
 pub fn predicted_rejections(engine: &Engine) -> String {
     let mut json = String::from("[");
     for pending in engine.commands.outbox.pending() {
@@ -199,7 +170,9 @@ pub fn predicted_rejections(engine: &Engine) -> String {
 }
 
 /// Returns a sentence for the last exception in the rules of each type of command.
-#[wasm_bindgen(js_name = ruleExceptions, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = ruleExceptions)]
 pub fn rule_exceptions(engine: &Engine) -> Vec<String> {
     let all = engine.commands.environment.exceptions.borrow();
     all.iter()

@@ -20,21 +20,25 @@ use crate::reader::{IntakeMark, Reader};
 use crate::values::out;
 
 /// Returns the events after a position up to another one as NDJSON, with all their attributes.
-#[wasm_bindgen(js_name = eventLines, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = eventLines)]
 pub fn event_lines(engine: &Engine, after: f64, last: f64) -> Vec<u8> {
     lines(&engine.inner, place(after), place(last)).into_bytes()
 }
 
 /// Decides a command. Returns the lines of its events, their number, and its outcome. Without a
 /// decider, its events are the `expected` ones.
+///
+/// @internal
 #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
-#[wasm_bindgen(js_name = draftCommand, skip_typescript)]
+#[wasm_bindgen(js_name = draftCommand, unchecked_return_type = "[string, number, Outcome]")]
 pub fn draft_command(
     engine: &mut Engine,
     command: &JsValue,
     expected: Option<String>,
     now: f64,
-    critical_views: Vec<String>,
+    #[wasm_bindgen(unchecked_param_type = "readonly string[]")] critical_views: Vec<String>,
 ) -> Result<Array, JsValue> {
     let command = argument::read(command, Command::from_json)?;
     engine.follow();
@@ -63,7 +67,9 @@ pub fn draft_command(
 }
 
 /// Reads the chunks of a whole input. Returns the lines of its new events, their number, and what it has added.
-#[wasm_bindgen(js_name = draftInput, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = draftInput, unchecked_return_type = "[string, number, unknown]")]
 pub fn draft_input(
     engine: &mut Engine,
     reader: &mut Reader,

@@ -36,7 +36,9 @@ impl Engine {
 }
 
 /// Returns [`Engine::notices`] for an application, which may have declared its events.
-#[wasm_bindgen(js_name = appNotices, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = appNotices)]
 pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<String>, JsValue> {
     engine.ask(|engine| {
         let noticed = engine.notices().iter().map(ToString::to_string);
@@ -52,7 +54,9 @@ pub fn app_notices(engine: &mut Engine, has_event_schemas: bool) -> Result<Vec<S
 }
 
 /// Returns a sentence for each of the first events that each view has quarantined.
-#[wasm_bindgen(js_name = quarantineNotices, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = quarantineNotices)]
 pub fn quarantine_notices(engine: &mut Engine) -> Vec<String> {
     let engine = &*engine.engine();
     let mut quoted_views = Vec::new();

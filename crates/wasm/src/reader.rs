@@ -103,7 +103,9 @@ impl Reader {
 }
 
 /// Returns a reader for lines that the package has written itself, in which there is nothing to detect.
-#[wasm_bindgen(js_name = plainReader, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = plainReader)]
 pub fn plain_reader() -> Reader {
     thread_local! {
         static PLAIN: Option<core::Reader> =
@@ -113,13 +115,17 @@ pub fn plain_reader() -> Reader {
 }
 
 /// Gives a reader that has not begun the text for [`core::Reader::with_id_prefix`].
-#[wasm_bindgen(js_name = setIdPrefix, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = setIdPrefix)]
 pub fn set_id_prefix(reader: &mut Reader, prefix: String) {
     reader.id_prefix = Some(prefix);
 }
 
 /// Reads a part of an input, of any length. Returns true if no record of the input was refused so far.
-#[wasm_bindgen(js_name = readPart, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = readPart)]
 pub fn read_part(
     engine: &mut Engine,
     reader: &mut Reader,
@@ -131,7 +137,9 @@ pub fn read_part(
 }
 
 /// Ends an input, and returns what it has added.
-#[wasm_bindgen(js_name = endInput, skip_typescript)]
+///
+/// @internal
+#[wasm_bindgen(js_name = endInput)]
 pub fn end_input(engine: &mut Engine, reader: &mut Reader) -> Result<JsValue, JsValue> {
     let before = reader.before.unwrap_or_else(|| IntakeMark::of(&engine.inner));
     engine.finish(reader)?;

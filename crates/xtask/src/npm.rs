@@ -5,6 +5,7 @@
 //! folder of its own.
 
 mod border;
+mod declarations;
 mod manual;
 mod platform;
 mod seldom;
@@ -19,6 +20,7 @@ use wasm_bindgen_cli_support::Bindgen;
 use crate::build::Build;
 use crate::server::{self, ServerBuild};
 use crate::{dashboard, folder, node, project, shell};
+use declarations::Declarations;
 pub(crate) use platform::{pack_program, pack_with_reference};
 
 /// The folder with the package's TypeScript, its compiler and its tests.
@@ -204,8 +206,10 @@ impl PackageModule {
         }
         copy(&bindings.join("everview_bg.js"), &folder.join("everview_bg.js"))?;
         let declarations = fs::read_to_string(bindings.join("everview.d.ts"))?;
-        fs::write(folder.join("exports.js"), border::exports(&declarations)?)?;
-        fs::write(folder.join("exports.d.ts"), declarations)?;
+        let declarations = Declarations::split(&declarations);
+        fs::write(folder.join("exports.js"), border::exports(&declarations.public)?)?;
+        fs::write(folder.join("everview_bg.d.ts"), declarations.of_bindings())?;
+        fs::write(folder.join("exports.d.ts"), declarations.public)?;
         let snippets = bindings.join("snippets");
         if snippets.exists() {
             folder::mirror(&snippets, &folder.join("snippets"))?;

@@ -1,11 +1,10 @@
-// `connect`, with the hooks that `live.js` cannot import: logins, page events and the limit on connections.
+// `connect`: an engine that has a connection's members beside its own.
 
-import { ConnectionLimit } from "./browser/connection-limit.js";
-import { connect as follow } from "./everview_bg.js";
-import type { ConnectOptions, Live } from "./exports.js";
-import "./load.js";
-import { currentLogin, loginOf } from "./browser/login.js";
+import { currentLogin } from "./browser/login.js";
 import { watchPage } from "./browser/page.js";
+import { Engine } from "./engine/bindings.js";
+import type { ConnectOptions, Live } from "./exports.js";
+import { Connection, invalid } from "./follow/connection.js";
 
 /**
  * Returns an engine that follows the server at a URL such as `http://localhost:4300`, once it has every event.
@@ -16,5 +15,61 @@ import { watchPage } from "./browser/page.js";
  * code of the server's response if it refuses.
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
-  return follow(url, options, { loginOf, currentLogin, watchPage, crowd: new ConnectionLimit() }) as Promise<Live>;
+  const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(absoluteUrl);
+  const checked = checkedOptions(options);
+  return follow(new Engine(), addresses, checked);
+}
+
+function absoluteUrl(url: unknown): string {
+  const here = globalThis.location?.href;
+  const parsed = typeof url === "string" && URL.canParse(url, here) && new URL(url, here);
+  if (parsed && /^https?:$/.test(parsed.protocol)) return parsed.origin + parsed.pathname + parsed.search;
+  const found = typeof url === "string" ? url : typeof url;
+  throw invalid("the address of a server, such as http://localhost:4300,", "url", found);
+}
+
+function checkedOptions(options: ConnectOptions | undefined): ConnectOptions {
+  if (options === undefined || options === null) return {};
+  if (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options)) {
+    throw invalid("object", "options", typeof options);
+  }
+  const { views, token, signal, watch, start, ...others } = options;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) throw invalid("only `views`, `token`, `signal`, `watch` and `start`", "options", unknown);
+  if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
+  if (!["undefined", "string", "function"].includes(typeof token)) {
+    throw invalid("string or function", "token", typeof token);
+  }
+  return { views, token, signal, watch, start };
+}
+
+async function follow(engine: Engine, addresses: string[], { views, ...options }: ConnectOptions): Promise<Live> {
+  const connection = new Connection(engine);
+  const unwatchPage = watchPage((change) => connection.notePage(change));
+  connection.watch(({ status }) => status === "closed" && unwatchPage());
+  try {
+    if (views !== undefined) engine.define(views);
+    await connection.open({ ...options, addresses, hasViews: views !== undefined });
+  } catch (error) {
+    unwatchPage();
+    connection.free();
+    throw error;
+  }
+  return addLiveMembers(engine, connection, options.token);
+}
+
+function addLiveMembers(engine: Engine, connection: Connection, token: ConnectOptions["token"]): Live {
+  const { notices } = engine;
+  const methods: Omit<Live, keyof Engine | "state"> & Pick<Engine, "notices" | "free"> = {
+    watch: (listener) => connection.watch(listener),
+    send: (command, options?: { signal?: AbortSignal | undefined }) =>
+      connection.send(command, { signal: options?.signal, login: currentLogin(token) }),
+    notices: () => [...notices.call(engine), ...connection.notices()],
+    serverPosition: (position) => connection.serverPosition(position),
+    close: () => connection.close(),
+    free: () => connection.free(),
+  };
+  for (const [name, value] of Object.entries(methods)) Object.defineProperty(engine, name, { value });
+  if (Symbol.dispose) Object.defineProperty(engine, Symbol.dispose, { value: methods.free });
+  return Object.defineProperty(engine, "state", { get: () => connection.state }) as Live;
 }

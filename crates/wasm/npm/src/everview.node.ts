@@ -8,7 +8,6 @@ import { MODULE_BYTES } from "./module-size.js";
 import { unpack } from "./unpack.js";
 
 export * from "./client-api.js";
-// This takes the place of the bindings' own `connect`.
 export { connect } from "./connect.js";
 export * from "./exports.js";
 

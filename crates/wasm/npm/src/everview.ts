@@ -3,7 +3,6 @@ import { installExactData } from "./engine/exact-data.js";
 import { type Input, init as initModule } from "./index.js";
 
 export * from "./client-api.js";
-// This takes the place of the bindings' own `connect`.
 export { connect } from "./connect.js";
 export * from "./index.js";
 

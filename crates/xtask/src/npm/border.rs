@@ -15,7 +15,7 @@ struct Parameter<'d> {
     is_optional: bool,
 }
 
-/// Returns the text of `exports.js` for the declarations of a module.
+/// Returns the text of `exports.js` for the public declarations of a module.
 pub(super) fn exports(declarations: &str) -> Result<String> {
     let names = |before| declarations.lines().filter_map(move |line| named(line, before));
     let classes: Vec<_> = names("export class ").collect();
@@ -120,8 +120,6 @@ impl Border<'_> {
         let value = |&Parameter { name, types, is_optional }: &Parameter<'_>| {
             let take = match types {
                 "string" => "takeString",
-                // `live.js` checks addresses itself, before WebAssembly sees them.
-                "string | readonly string[]" => return Ok(name.to_owned()),
                 "number" => "takeNumber",
                 "Uint8Array" | "Uint8Array | number[]" => "takeBytes",
                 "Float64Array | number[]" => "takeNumbers",
@@ -141,7 +139,7 @@ impl Border<'_> {
 }
 
 /// Returns the name that a line declares.
-fn named<'d>(line: &'d str, before: &str) -> Option<&'d str> {
+pub(super) fn named<'d>(line: &'d str, before: &str) -> Option<&'d str> {
     line.strip_prefix(before)?.split([' ', '<']).next()
 }
 

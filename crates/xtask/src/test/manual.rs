@@ -30,7 +30,6 @@ const CODE_PAGES: [CodePage; 2] = [
         page: "docs/reference/javascript-errors.md",
         sources: &[
             ("crates/wasm/npm/src", &["coded(", "code:", "code ??"]),
-            ("crates/wasm/src/live.js", &["coded("]),
             ("crates/wasm/src/error.rs", &["=>"]),
             ("crates/sync/src/client", &["ClientError::new("]),
             ("crates/simulator/src", &["error("]),

@@ -1,4 +1,4 @@
-// The members of `Engine` that an `Everview` may use. `live.js` has no types, and uses `define`, `notices` and `free`.
+// The members of `Engine` that an `Everview` may use.
 //
 // `cargo xtask npm` reads these names. Code that only other members reach is left out of a page's download.
 
@@ -15,7 +15,6 @@ export type HostedEngine = Pick<
   | "head"
   | "history"
   | "ignoredTypes"
-  | "notices"
   | "position"
   | "register"
   | "registerDecider"

@@ -3,10 +3,10 @@
 
 import { coded, takeBytes } from "../border.js";
 import { newId } from "../events.js";
-import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "../everview_bg.js";
 import { Reader } from "../exports.js";
 import type { AddOptions, InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
+import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 let encoder: TextEncoder | undefined;
