@@ -219,7 +219,6 @@ impl Client {
             ClientInput::End { request, error } => self.receive_end(request, error),
             ClientInput::Resume { id, retry_ms } => self.handshake.note_resume(id, retry_ms),
             ClientInput::Send { ticket, command } => self.enqueue(ticket, command.cloned()),
-            ClientInput::Written { ticket } => self.release(ticket),
             ClientInput::Cancel { ticket } => self.cancel(ticket),
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }

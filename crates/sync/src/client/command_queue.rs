@@ -67,8 +67,6 @@ struct QueuedCommand {
     command: Option<Command>,
     /// The user whom the nodes had last named when it was sent.
     user: Option<String>,
-    /// True until the driver has written it.
-    is_held: bool,
     /// The time since which it waits.
     since: i64,
     /// The outcome of an accepted command, the last position of its events, and the time of the response.
@@ -113,14 +111,12 @@ impl Client {
             self.queue.sends_singly = false;
             self.begin_next();
         }
-        let is_held = self.keeping.is_on && command.is_some();
         let since = self.now;
         let user = self.identity.name.clone();
         self.queue.all.push_back(QueuedCommand {
             ticket,
             command,
             user,
-            is_held,
             since,
             accepted: None,
             precedes_catch_up: false,
@@ -128,12 +124,6 @@ impl Client {
         });
         if self.phase == Phase::Closed {
             self.end_queue();
-        }
-    }
-
-    pub(super) fn release(&mut self, ticket: u64) {
-        if let Some(queued) = self.queue.all.iter_mut().find(|queued| queued.ticket == ticket) {
-            queued.is_held = false;
         }
     }
 
@@ -233,7 +223,7 @@ impl Client {
     /// Reports the outcomes whose events have arrived, and makes the attempt that is due.
     pub(super) fn send(&mut self) {
         self.finish_accepted();
-        let Some(&QueuedCommand { ticket, is_held: false, .. }) = self.queue.current() else {
+        let Some(&QueuedCommand { ticket, .. }) = self.queue.current() else {
             return;
         };
         if !self.is_due(self.queue.due) {

@@ -93,11 +93,6 @@ pub enum ClientInput<'a> {
         /// that the server has now.
         command: Option<&'a Command>,
     },
-    /// A command of a client that [keeps](super::Client::keep) is in the storage, and may be sent.
-    Written {
-        /// Its ticket.
-        ticket: u64,
-    },
     /// Stop sending a command. If it was sent already, it may still be carried out.
     Cancel {
         /// Its ticket.

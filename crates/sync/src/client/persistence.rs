@@ -58,8 +58,8 @@ pub struct Kept {
 }
 
 impl Client {
-    /// Binds a new client to the first user that a node names. Each command then waits for
-    /// [`ClientInput::Written`](super::ClientInput::Written), and outlasts an expired token.
+    /// Binds a new client to the first user that a node names. Each command then outlasts an expired
+    /// token.
     pub const fn keep(&mut self) {
         self.keeping.is_on = true;
         self.outlast_login();

@@ -14,8 +14,8 @@ export type Remote<Target> = <Name extends keyof Target>(
   ...values: Target[Name] extends (...values: infer Values) => unknown ? Values : never
 ) => Promise<Target[Name] extends (...values: never[]) => infer Answer ? Awaited<Answer> : never>;
 
-/** The properties of an error that say where it is. */
-const DETAILS = ["field", "issues", "view", "column", "value"];
+/** The properties of an error that cross the port, besides its code and message. */
+const DETAILS = ["field", "issues", "view", "column", "value", "isOutcomeUnknown"];
 
 type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string; details: object });
 

@@ -23,7 +23,7 @@ impl CommandQueue {
     fn batch(&self) -> Option<Vec<&Command>> {
         let user = &self.current().filter(|_| !self.sends_singly)?.user;
         let undecided = self.all.iter().skip_while(|it| it.accepted.is_some());
-        let ready = undecided.take_while(|it| !it.is_held && it.user == *user);
+        let ready = undecided.take_while(|it| it.user == *user);
         let mut bytes = 0;
         let fitting = ready.map_while(|it| it.command.as_ref()).take_while(|command| {
             bytes += command.data.len() + command.stream.len();

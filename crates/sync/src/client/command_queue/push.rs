@@ -52,7 +52,7 @@ impl Client {
         let is_due = self.is_due(self.queue.due);
         let position = self.backend.is_live.then(|| self.position());
         let current = self.queue.all.iter_mut().find(|queued| queued.accepted.is_none());
-        let queued = current.filter(|queued| is_due && !queued.is_held)?;
+        let queued = current.filter(|_| is_due)?;
         queued.pushed_after = queued.pushed_after.or(position);
         Some((queued.ticket, queued.command.clone()?))
     }

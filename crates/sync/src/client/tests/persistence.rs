@@ -176,12 +176,9 @@ fn events_that_do_not_fit_their_head_are_refused() {
 }
 
 #[test]
-fn a_command_leaves_once_it_is_written_and_only_with_a_token_of_its_user() {
+fn a_command_leaves_only_with_a_token_of_its_user() {
     let mut driver = returned();
     driver.send(1);
-    driver.wait(2_000);
-    assert_eq!(driver.times("/commands"), [0; 0]);
-    driver.step(ClientInput::Written { ticket: 1 });
 
     assert!(!driver.passes_check(""));
     assert!(driver.passes_check(ANN));

@@ -5,10 +5,13 @@ import type { Keep } from "../messages/keep-option.js";
 import { mapConcurrently } from "./concurrency.js";
 import { deleteDatabase, openDatabase } from "./indexeddb.js";
 import { deleteFolder, openFolder } from "./lazy-folder.js";
-import { type Bytes, CIPHER, type RecordStore } from "./record-store.js";
+import { type Bytes, CIPHER, damagedKeyError, LOG, RELEASES, type RecordStore } from "./record-store.js";
 
 /** The part with the last rows of live queries. The engine empties it whenever events are removed. */
 export const ROWS = "rows";
+
+/** The prefix of the parts that cache events. */
+export const EVENTS = "events";
 
 const NONCE_BYTES = 12;
 
@@ -56,7 +59,12 @@ export class EncryptedStore {
     const { user, folder } = placeOf(keep);
     if (!globalThis.crypto?.subtle) throw new Error("only pages from https or localhost can encrypt");
     const name = await nameOf(user);
-    return new EncryptedStore(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
+    const store = new EncryptedStore(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
+    await store.#requireKey().catch((error) => {
+      store.close();
+      throw error;
+    });
+    return store;
   }
 
   /** Deletes a user's records and their key. Stores that are open write nothing afterwards. */
@@ -108,17 +116,33 @@ export class EncryptedStore {
 
   /** Writes a text unless its name exists. Returns false if it does. */
   async create(part: string, name: string, text: string): Promise<boolean> {
-    const whole = `${part}.${name}`;
-    return this.#records.create(whole, await this.#encrypt(whole, text));
+    return (await this.createAll(part, [[name, text]])) > 0;
   }
 
-  /** Writes a text. With a cache, the next read need not decrypt it. */
-  async put(part: string, name: string, text: string, cache?: DecryptionCache): Promise<void> {
-    const whole = `${part}.${name}`;
-    const plain = encode(text);
-    const sealed = await this.#encrypt(whole, plain);
-    await this.#records.write(whole, new Map([[whole, sealed]]));
-    cache?.set(whole, { sealed, plain });
+  /** Writes new texts in order, and returns how many. It ends at or before the first name that exists. */
+  async createAll(part: string, texts: [name: string, text: string][]): Promise<number> {
+    const records = await mapConcurrently(texts, async ([name, text]): Promise<[string, Bytes]> => {
+      const whole = `${part}.${name}`;
+      return [whole, await this.#encrypt(whole, text)];
+    });
+    return this.#records.create(records);
+  }
+
+  put(part: string, name: string, text: string): Promise<void> {
+    return this.update(part, [[name, text]]);
+  }
+
+  /** Writes texts in order, and removes those that are undefined. With a cache, the next read need not decrypt them. */
+  async update(part: string, texts: [string, string | undefined][], cache?: DecryptionCache): Promise<void> {
+    const records = await mapConcurrently(texts, async ([name, text]): Promise<[string, Bytes | undefined]> => {
+      const whole = `${part}.${name}`;
+      if (text === undefined) return [whole, undefined];
+      const plain = encode(text);
+      const sealed = await this.#encrypt(whole, plain);
+      cache?.set(whole, { sealed, plain });
+      return [whole, sealed];
+    });
+    if (records.length > 0) await this.#records.update(records);
   }
 
   /** Removes a text, or all of a part. */
@@ -126,14 +150,15 @@ export class EncryptedStore {
     await this.#records.write(`${part}.${name}`, new Map());
   }
 
-  /** Removes the texts with these whole names in one step. */
-  removeAll(part: string, names: string[]): Promise<void> {
-    return this.#records.remove(names.map((name) => `${part}.${name}`));
+  /** Removes the cached events and rows, to make room for something of which there is no other copy. */
+  async removeCaches(): Promise<void> {
+    await this.remove(EVENTS);
+    await this.remove(ROWS);
   }
 
   /**
    * Makes these the only texts of a part. Those that are undefined stay as they are. If some of them are missing,
-   * nothing is written, and their names are returned.
+   * their names are returned, and the others may be written or not.
    */
   async replace(part: string, texts: Map<string, string | Bytes | undefined>): Promise<string[]> {
     const sealed = new Map<string, Bytes | undefined>(
@@ -148,6 +173,16 @@ export class EncryptedStore {
 
   close(): void {
     this.#records.close();
+  }
+
+  /** Throws if there is a local log, and the key opens nothing of it. Any 32 bytes look like a key. */
+  async #requireKey(): Promise<void> {
+    const opens = async (part: string, name: string) => (await this.get(part, [name])).get(name) !== undefined;
+    // This record is short and as old as the log, so it spares the list of all others.
+    if (await opens(RELEASES, "000000000001")) return;
+    const names = await this.names(LOG);
+    for (const name of names) if (await opens(LOG, name)) return;
+    if (names.length > 0) throw damagedKeyError();
   }
 
   async #encrypt(name: string, content: string | Bytes): Promise<Bytes> {

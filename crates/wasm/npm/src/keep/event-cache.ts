@@ -2,9 +2,9 @@
 // So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
 // others.
 
-import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import { type EncryptedStore, EVENTS, nameOf } from "./encrypted-store.js";
 import { type Bytes, isFull } from "./record-store.js";
-import { EVENTS, type StorageQueue } from "./storage-queue.js";
+import type { StorageQueue } from "./storage-queue.js";
 import { type CachedTables, TABLES, TableCache, tablesRecord } from "./table-cache.js";
 
 /** The number of events in each block but the last. */
@@ -17,15 +17,16 @@ const HEAD = "head";
 
 const DAMAGED = "the kept events were damaged, so they are loaded from the server again";
 
-/** The connection of `live.js`. */
+/** The source of the events: a `Connection`, or a local log. */
 export interface EventProvider {
-  state: { status: string; rewinds: number };
-  kept(): [head: string, count: number, unchanged: number | undefined] | undefined;
+  readonly state?: { status: string; rewinds: number } | undefined;
+  /** Returns the head to store, the number of events, and after a removal the number of those before it. */
+  kept(): { head: string; count: number; unchanged?: number | undefined } | undefined;
   keptBlock(from: number, to: number): Bytes | undefined;
   keptTables(count: number): Bytes | undefined;
 }
 
-type StoredLog = [head: string, blocks: Bytes[], tables: CachedTables | undefined];
+export type StoredLog = [head: string, blocks: Bytes[], tables: CachedTables | undefined];
 
 interface BlockManifest {
   client: string;
@@ -94,7 +95,7 @@ export class EventCache {
 
   /** Notes that the connection has changed. */
   changed(): void {
-    const rewinds = this.source?.state.rewinds ?? 0;
+    const rewinds = this.source?.state?.rewinds ?? 0;
     if (rewinds !== this.#rewinds && !this.#isQueued) void this.save();
     else this.#timer ??= setTimeout(() => void this.save(), WRITE_INTERVAL_MS);
     this.#rewinds = rewinds;
@@ -142,13 +143,14 @@ export class EventCache {
   /** Takes the changed blocks from the engine, and returns the task that writes them. */
   #prepare(): ((store: EncryptedStore) => Promise<void>) | undefined {
     const [source, known] = [this.source, this.#head];
-    const [client, count = 0, unchanged] = source?.kept() ?? [];
-    if (!source || client === undefined) return undefined;
+    const kept = source?.kept();
+    if (!source || !kept) return undefined;
+    const { head: client, count, unchanged } = kept;
     if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
     const hasRemoved = this.#hasRemoved;
     if (hasRemoved) this.tables.forget();
     // A tab without a connection may have events that another one has removed for good.
-    if (!hasRemoved && source.state.status !== "live") return undefined;
+    if (!hasRemoved && source.state?.status !== "live") return undefined;
     this.#hasRemoved = false;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     // The tables end before the last block, which the next visit can then write anew without having the past.

@@ -59,15 +59,19 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   const at = (name: string) => `${path}/${name}`;
   const list = async (prefix: string) => (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   const remove = (name: string) => rm(at(name), { force: true });
-  const put = async (name: string, content: Bytes | string, place = rename) => {
-    const draft = `${name}~${crypto.randomUUID()}`;
+  const draftOf = (name: string) => `${name}~${crypto.randomUUID()}`;
+  const writeDraft = async (draft: string, content: Bytes | string) => {
     const file = await open(at(draft), "wx", 0o600);
+    // While it is open here, no other process could replace it on Windows.
+    await file
+      .writeFile(content)
+      .then(() => file.sync())
+      .finally(() => file.close());
+  };
+  const put = async (name: string, content: Bytes | string, place = rename) => {
+    const draft = draftOf(name);
     try {
-      // While it is open here, no other process could replace it on Windows.
-      await file
-        .writeFile(content)
-        .then(() => file.sync())
-        .finally(() => file.close());
+      await writeDraft(draft, content);
       await retryWhileBusy(() => place(at(draft), at(name)));
     } finally {
       await remove(draft);
@@ -110,6 +114,27 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       .catch(ignoreCode("EPERM"))
       .finally(() => folder.close());
   };
+  /** Writes the drafts of records together, places them in order until that returns false, and returns their number. */
+  const commit = async (
+    records: [string, Bytes | undefined][],
+    place: (draft: string, name: string) => Promise<boolean>,
+  ) => {
+    await checkKey();
+    const all = records.map(([name, bytes]) => ({ name, bytes, draft: draftOf(name) }));
+    let count = 0;
+    try {
+      await mapConcurrently(all, async ({ draft, bytes }) => bytes && writeDraft(draft, bytes));
+      for (const { name, bytes, draft } of all) {
+        if (!bytes) await remove(name);
+        else if (!(await place(at(draft), at(name)))) break;
+        count += 1;
+      }
+    } finally {
+      await mapConcurrently(all, async ({ draft, bytes }) => bytes && remove(draft));
+    }
+    if (count > 0) await syncFolder();
+    return count;
+  };
   return {
     key: await crypto.subtle.importKey("raw", secret, CIPHER, false, KEY_USAGES),
     async read(prefix) {
@@ -124,12 +149,13 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       await checkKey();
       return mapConcurrently(all, (name) => readFile(at(name)).catch(ignoreCode("ENOENT")));
     },
-    async create(name, bytes) {
-      await checkKey();
-      const isCreated = await put(name, bytes, link).then(() => true, ignoreCode("EEXIST"));
-      if (isCreated) await syncFolder();
-      return isCreated ?? false;
-    },
+    create: (records) =>
+      commit(records, (draft, name) =>
+        retryWhileBusy(() => link(draft, name)).then(
+          () => true,
+          (error) => ignoreCode("EEXIST")(error) ?? false,
+        ),
+      ),
     async write(prefix, wanted) {
       const found = new Set(await names(prefix));
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
@@ -148,9 +174,8 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       await syncFolder();
       return [];
     },
-    async remove(all) {
-      for (const name of all) await remove(name);
-      await syncFolder();
+    async update(records) {
+      await commit(records, (draft, name) => retryWhileBusy(() => rename(draft, name)).then(() => true));
     },
     close() {},
   };

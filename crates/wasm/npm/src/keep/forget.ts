@@ -3,8 +3,8 @@
 import { coded } from "../border.js";
 import type { Keep } from "../messages/keep-option.js";
 import { EncryptedStore, placeOf } from "./encrypted-store.js";
-import { DAMAGED_KEY } from "./record-store.js";
-import { MARK, putCommand, readCommands, type StoredCommand } from "./stored-commands.js";
+import { DAMAGED_KEY, storageError } from "./record-store.js";
+import { MARK, putCommands, readCommands, type StoredCommand } from "./stored-commands.js";
 import { unsentCount } from "./unsent-count.js";
 
 /** The last writes of the clients that were closed. A logout often follows at once, and has to find their commands. */
@@ -22,7 +22,7 @@ export function noteClosing(writes: Promise<unknown> | undefined): void {
   closing = Promise.allSettled([closing, writes]).then(() => undefined);
 }
 
-/** Throws `commands-unsent` after all else is deleted, `argument-invalid`, and the error of the storage. */
+/** Throws `commands-unsent` after all else is deleted, `argument-invalid`, `storage-failed`, and the error of the storage. */
 export async function forget(keep: Keep, discardsUnsent: boolean | undefined): Promise<void> {
   const { user, folder } = placeOf(keep);
   if (!folder && usersWithFolders.has(user))
@@ -31,8 +31,7 @@ export async function forget(keep: Keep, discardsUnsent: boolean | undefined): P
   await closing;
   const backup = backupOf(keep);
   const unsent = discardsUnsent ? [] : await readUnsent(backup, keep);
-  // In a full storage, only the deletion makes room, and a logout must delete in any case.
-  await writeUnsent(backup, unsent).catch(() => undefined);
+  await writeUnsent(backup, unsent).catch(() => backUpWithoutCaches(keep, unsent));
   // Only the deletion of the whole store ends its key, and keeps other tabs and processes from storing events again.
   try {
     await EncryptedStore.delete(keep);
@@ -46,6 +45,18 @@ export async function forget(keep: Keep, discardsUnsent: boolean | undefined): P
     "commands-unsent",
     `all is deleted but the unsent commands (${unsent.length}): pass \`discardUnsent\` to delete them too`,
   );
+}
+
+/** Makes room for the backup. If that fails again, the store must stay, since it has the only copy of the commands. */
+async function backUpWithoutCaches(keep: Keep, unsent: StoredCommand[]): Promise<void> {
+  try {
+    const store = await EncryptedStore.open(keep);
+    await store.removeCaches().finally(() => store.close());
+    await writeUnsent(backupOf(keep), unsent);
+  } catch (cause) {
+    const problem = `the unsent commands (${unsent.length}) have no backup, since ${storageError(cause as Error).message}`;
+    throw coded("storage-failed", `${problem}: try again, or pass \`discardUnsent\``, cause);
+  }
 }
 
 /** Returns the store that has the unsent commands while `forget` replaces the user's own. */
@@ -73,7 +84,7 @@ export async function writeUnsent(keep: Keep, commands: StoredCommand[]): Promis
   if (commands.length === 0) return;
   const store = await EncryptedStore.open(keep);
   try {
-    for (const sent of commands) await putCommand(store, sent);
+    await putCommands(store, commands);
     // Without it, the next visit would report the commands as lost.
     await store.put(...MARK, "");
   } finally {

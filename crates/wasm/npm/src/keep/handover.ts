@@ -7,12 +7,13 @@ import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import {
   channelOf,
   isRepeat,
-  putCommand,
+  putCommands,
   readCommands,
   type StoredCommand,
   serverOf,
   shownOf,
   withdrawCommand,
+  withdrawnError,
 } from "./stored-commands.js";
 
 /** A call of `send`. */
@@ -29,6 +30,7 @@ interface TrackedCommand extends SendCall {
   isKept: boolean;
   /** True until the engine lists it, if it was sent before that had loaded. */
   isEarly: boolean;
+  isWithdrawn?: boolean;
 }
 
 /** A withdrawal that the engine has not confirmed. */
@@ -71,7 +73,7 @@ export class CommandHandover {
 
   /** Tracks a command until the engine has settled it, and returns the result. */
   async track<Result>(sending: SendCall, result: Promise<Result>): Promise<Result> {
-    const entry = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
+    const entry: TrackedCommand = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
     this.#entries.add(entry);
     if (entry.isEarly) {
       this.#write([entry]);
@@ -85,7 +87,7 @@ export class CommandHandover {
       if (entry.isEarly && !STILL_STORED.includes(code))
         void this.#run((store) => withdrawCommand(store, entry.submitted.command.key));
       await this.#work;
-      throw error;
+      throw entry.isWithdrawn && code === "aborted" ? withdrawnError() : error;
     } finally {
       this.#entries.delete(entry);
       if (entry.isEarly) this.#notify();
@@ -125,6 +127,7 @@ export class CommandHandover {
     const own = this.#withKey(key);
     for (const entry of own) {
       this.#entries.delete(entry);
+      entry.isWithdrawn = true;
       entry.abort();
     }
     this.#notify();
@@ -164,7 +167,7 @@ export class CommandHandover {
         const name = await nameOf(submitted.command.key);
         const first = found.get(name);
         const sent: StoredCommand = first ?? { ...submitted, order, servers, login: await entry.login };
-        if (!first) await putCommand(store, sent);
+        if (!first) await putCommands(store, [sent]);
         found.set(name, sent);
         // The engine refuses another command with the key, or replaces a rejected one.
         entry.isKept = !first?.failure && isRepeat(sent, submitted);

@@ -1,4 +1,7 @@
 // A `RecordStore` in IndexedDB.
+//
+// A transaction that ends by itself does so only after its tab has handled the last result. A frozen tab never does, and
+// blocks all others. So each transaction makes all its requests at once and commits, and none writes what it has read.
 
 import { coded } from "../border.js";
 import {
@@ -22,7 +25,13 @@ const BLOCKED_MS = 10_000;
 /** The delay before reopening a database that the browser has closed. Chromium opens none while it is clearing them. */
 const REOPEN_MS = 1_000;
 
+/** Makes the requests of a transaction, and returns the promise of their results. */
 type Task<Value> = (records: IDBObjectStore) => Promise<Value>;
+
+/** Chromium has long records in files of their own, which a disk cleaner may delete. */
+const isContentLost = (error: Error) => error?.name === "NotReadableError";
+
+const isNameTaken = (error: Error) => error?.name === "ConstraintError";
 
 function result<Value>(request: IDBRequest<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
@@ -32,20 +41,6 @@ function result<Value>(request: IDBRequest<Value>): Promise<Value> {
 }
 
 const readKey = (records: IDBObjectStore) => result(records.get(KEY));
-
-/** Adds a record, and resolves to false if its name exists. */
-function add(records: IDBObjectStore, name: string, bytes: Bytes): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const request = records.add(bytes, name);
-    request.onsuccess = () => resolve(true);
-    request.onerror = (event) => {
-      if (request.error?.name !== "ConstraintError") return reject(request.error);
-      // Otherwise the transaction would be aborted.
-      event.preventDefault();
-      resolve(false);
-    };
-  });
-}
 
 function withTimeout<Value>(wait: Promise<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
@@ -58,7 +53,9 @@ function withTimeout<Value>(wait: Promise<Value>): Promise<Value> {
 }
 
 export async function hasDatabase(name: string): Promise<boolean> {
-  return (await withTimeout(indexedDB.databases())).some((database) => database.name === `everview-${name}`);
+  return (await withTimeout(indexedDB.databases?.() ?? Promise.resolve([]))).some(
+    (database) => database.name === `everview-${name}`,
+  );
 }
 
 export async function deleteDatabase(name: string): Promise<void> {
@@ -67,11 +64,19 @@ export async function deleteDatabase(name: string): Promise<void> {
 
 function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: Task<Value>): Promise<Value> {
   const transaction = database.transaction(RECORDS, mode, { durability: "strict" });
+  let value: Promise<Value>;
+  try {
+    value = run(transaction.objectStore(RECORDS));
+    transaction.commit?.();
+  } catch (error) {
+    transaction.abort();
+    throw error;
+  }
   const end = new Promise((resolve, reject) => {
     transaction.oncomplete = resolve;
     transaction.onabort = () => reject(transaction.error);
   });
-  return Promise.all([run(transaction.objectStore(RECORDS)), end]).then(([value]) => value);
+  return Promise.all([value, end]).then(() => value);
 }
 
 /** Returns true if two keys are equal. Scripts cannot read them. */
@@ -108,6 +113,7 @@ class Database {
       database = await connection;
       return await transact(database, mode, run);
     } catch (error) {
+      if (isNameTaken(error as Error) || isContentLost(error as Error)) throw error;
       if (this.#connection === connection) this.#disconnect();
       if (!database || !mayRetry || isFull(error as Error)) throw this.#ended ?? error;
       return this.within(mode, run, false);
@@ -156,48 +162,84 @@ class Database {
   }
 }
 
+const under = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}~`);
+
+const listNames = (records: IDBObjectStore, prefix: string) =>
+  result(records.getAllKeys(under(prefix))) as Promise<string[]>;
+
+/** Deletes the records with a prefix, except for some whose names are given in order. */
+function deleteOthers(records: IDBObjectStore, prefix: string, kept: string[]): void {
+  for (const [at, upper] of [...kept, `${prefix}~`].entries())
+    records.delete(IDBKeyRange.bound(kept[at - 1] ?? prefix, upper, at > 0, true));
+}
+
 export async function openDatabase(name: string, end: (error: Error) => void): Promise<RecordStore> {
   const database = new Database(name, end);
   const within = database.within.bind(database);
-  const under = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}~`);
-  const names = (records: IDBObjectStore, prefix: string) =>
-    result(records.getAllKeys(under(prefix))) as Promise<string[]>;
-
-  let key = await within("readonly", readKey);
-  if (!(key instanceof CryptoKey)) {
-    const made = await crypto.subtle.generateKey(CIPHER, false, KEY_USAGES);
-    // Tabs that start together end with the same key.
-    key = await within("readwrite", async (records) => {
-      const known = await readKey(records);
-      if (known instanceof CryptoKey) return known;
-      if ((await names(records, `${LOG}.`)).length > 0) throw damagedKeyError();
-      records.put(made, KEY);
-      return made;
+  const names = (prefix: string) => within("readonly", (records) => listNames(records, prefix));
+  // A name that exists aborts the whole transaction.
+  const create = (all: [string, Bytes | CryptoKey][]) =>
+    within("readwrite", (records) => Promise.all(all.map(([one, value]) => result(records.add(value, one))))).then(
+      () => all.length,
+      (error) => (isNameTaken(error) ? 0 : Promise.reject(error)),
+    );
+  const get = (all: string[]): Promise<(Bytes | undefined)[]> =>
+    within("readonly", (records) => Promise.all(all.map((one) => result(records.get(one))))).catch(async (error) => {
+      if (!isContentLost(error)) throw error;
+      return all.length > 1 ? (await Promise.all(all.map((one) => get([one])))).flat() : [new Uint8Array()];
     });
-  }
-  database.key = key;
+  const openKey = async (): Promise<CryptoKey> => {
+    let known = await within("readonly", readKey);
+    if (known instanceof CryptoKey) return known;
+    const made = await crypto.subtle.generateKey(CIPHER, false, KEY_USAGES);
+    const hasLog = (await names(`${LOG}.`)).length > 0;
+    // Another tab may have written a key and a first record meanwhile.
+    known = await within("readonly", readKey);
+    if (known instanceof CryptoKey) return known;
+    if (hasLog) throw damagedKeyError();
+    // Tabs that start together end with the same key.
+    if (known === undefined) await create([[KEY, made]]);
+    else await within("readwrite", (records) => result(records.put(made, KEY)));
+    return within("readonly", readKey);
+  };
+
+  database.key = await openKey().catch((error) => {
+    database.close();
+    throw error;
+  });
   return {
-    key,
-    read: (prefix) =>
-      within("readonly", async (records) => {
-        const [found, values] = await Promise.all([names(records, prefix), result(records.getAll(under(prefix)))]);
-        return found.map((one, at): [string, Bytes] => [one, values[at]]);
-      }),
-    names: (prefix) => within("readonly", (records) => names(records, prefix)),
-    get: (all) => within("readonly", (records) => Promise.all(all.map((one) => result(records.get(one))))),
-    create: (one, bytes) => within("readwrite", (records) => add(records, one, bytes)),
-    write: (prefix, wanted) =>
-      within("readwrite", async (records) => {
-        const found = new Set(await names(records, prefix));
-        const missing = [...wanted.keys()].filter((one) => !wanted.get(one) && !found.has(one));
-        if (missing.length > 0) return missing;
-        for (const one of found) if (!wanted.has(one)) records.delete(one);
+    key: database.key,
+    async read(prefix) {
+      const [found, values] = await within("readonly", (records) =>
+        Promise.all([listNames(records, prefix), result<(Bytes | undefined)[]>(records.getAll(under(prefix)))]),
+      ).catch(async (error) => {
+        if (!isContentLost(error)) throw error;
+        const listed = await names(prefix);
+        return [listed, await get(listed)] as const;
+      });
+      return found.flatMap((one, at): [string, Bytes][] => (values[at] === undefined ? [] : [[one, values[at]]]));
+    },
+    names,
+    get,
+    create,
+    async write(prefix, wanted) {
+      const kept = [...wanted.keys()].filter((one) => !wanted.get(one));
+      const missingIn = (found: string[]) => kept.filter((one) => !found.includes(one));
+      const missing = kept.length > 0 ? missingIn(await names(prefix)) : [];
+      if (missing.length > 0) return missing;
+      return within("readwrite", (records) => {
+        deleteOthers(records, prefix, [...kept].sort());
         for (const [one, bytes] of wanted) if (bytes) records.put(bytes, one);
-        return [];
-      }),
-    remove: (all) =>
-      within("readwrite", async (records) => {
-        for (const one of all) records.delete(one);
+        return listNames(records, prefix);
+      }).then(missingIn);
+    },
+    update: (all) =>
+      within("readwrite", (records) => {
+        for (const [one, bytes] of all) {
+          if (bytes) records.put(bytes, one);
+          else records.delete(one);
+        }
+        return Promise.resolve();
       }),
     close: () => database.close(),
   };

@@ -5,20 +5,33 @@ import type { Outcome } from "../exports.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
 import { placeOf } from "./encrypted-store.js";
-import { EventCache, type EventProvider } from "./event-cache.js";
-import { type ConnectedServer, Outbox, type SendControl, type TargetServer } from "./outbox.js";
+import { EventCache, type EventProvider, type StoredLog } from "./event-cache.js";
+import type { ConnectedServer, SendControl, TargetServer } from "./outbox/server.js";
+import { Outbox } from "./outbox.js";
 import { PushLock } from "./push-lock.js";
+import { storageError } from "./record-store.js";
 import { StorageQueue } from "./storage-queue.js";
 import { serverOf } from "./stored-commands.js";
 import { recoverUnsent } from "./unsent-backup.js";
 
-/** The connection of `live.js`. */
+/** What is asked of a `Connection`. */
 export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { user: string | undefined };
+
+/** The stored events, as a `Connection` resumes from them. */
+export interface StoredEvents {
+  take(): StoredLog | undefined;
+  refuse(): void;
+  refuseTables(): void;
+  /** Notes that the token is another user's. */
+  disown(): void;
+}
 
 const notFollowing = () =>
   coded("not-following", "expected `local`, `post`, or an Everview server or a backend that is followed");
 
 const NOT_STORED = "the events of this server are not stored, since it is neither an Everview server nor a backend";
+
+const NOT_RECOVERED = "the unsent commands of the last logout stay in their backup until the next visit";
 
 export class OfflineSync {
   readonly outbox: Outbox;
@@ -74,17 +87,25 @@ export class OfflineSync {
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */
   keep(keep: Keep, expected: number, isForgotten: boolean): void {
     this.#user = placeOf(keep).user;
-    [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed, isForgotten), false];
-    // Of tabs that start together, one may delete the backup while another reads it.
-    void this.#storage.run(undefined, () => recoverUnsent(keep).catch(() => undefined));
-    this.#opening = this.outbox.keep(this.#storage, this.#user, expected).then(() => {
+    const storage = new StorageQueue(keep, this.#changed, isForgotten);
+    this.#storage = storage;
+    this.#isOpen = false;
+    const recovery = storage.run(undefined, () =>
+      recoverUnsent(keep).then(
+        () => expected,
+        (error) => storage.note(`${NOT_RECOVERED}: ${storageError(error).message}`),
+      ),
+    );
+    // Commands that stay in the backup are not lost.
+    const count = recovery.then((known) => known ?? 0);
+    this.#opening = this.outbox.keep(storage, this.#user, count).then(() => {
       this.#isOpen = true;
       this.#changed();
     });
   }
 
-  /** Reads what is stored for these URLs. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
-  load(urls: string[], user: TargetServer["user"]): Promise<object> | undefined {
+  /** Reads what is stored for these URLs. Returns undefined without a storage. */
+  load(urls: string[], user: TargetServer["user"]): Promise<StoredEvents> | undefined {
     const storage = this.#storage;
     this.#servers = urls.map(serverOf);
     this.outbox.expect({ servers: this.#servers, user });

@@ -6,6 +6,7 @@
 import type { Command } from "../exports.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { StorageQueue } from "./storage-queue.js";
+import { TabLock } from "./tab-lock.js";
 
 const RECEIPTS = "receipts";
 const RECEIPTS_VERSION = 1;
@@ -13,8 +14,8 @@ const RECEIPTS_VERSION = 1;
 /** Tabs take turns, so one that runs is never far behind. */
 const MAX_RECEIPTS = 100;
 
-/** A tab that holds the lock for longer may be frozen, and loses it. */
-const LOCK_TIMEOUT_MS = 10_000;
+/** The time that a first push gets. A tab that holds the lock for longer may be frozen, and loses it. */
+const LOCK_TIMEOUT_MS = 5_000;
 
 interface Receipt {
   key: string;
@@ -27,6 +28,7 @@ interface Receipt {
 export class PushLock {
   #storage: StorageQueue;
   #scope: string;
+  #lock: TabLock | undefined;
   #reloads = 0;
   /** The backend may have lost the commands of receipts from before this visit, or before the last reload. */
   #trustedSince = Date.now();
@@ -50,7 +52,8 @@ export class PushLock {
     if (!globalThis.navigator?.locks || this.#storage.isEnded) return push();
     const name = await nameOf(this.#scope);
     const digest = await nameOf(JSON.stringify([type, stream, data]));
-    const release = await acquire(`everview-push-${name}`, signal);
+    this.#lock ??= new TabLock(`everview-push-${name}`, LOCK_TIMEOUT_MS);
+    const release = await this.#lock.acquire(signal);
     let writing: Promise<unknown> = Promise.resolve();
     try {
       const receipts = (await this.#tryStorage((store) => readReceipts(store, name))) ?? [];
@@ -76,25 +79,4 @@ export class PushLock {
 async function readReceipts(store: EncryptedStore, name: string): Promise<Receipt[]> {
   const { version, receipts } = JSON.parse((await store.read(RECEIPTS, name)).get(name) ?? "{}");
   return version === RECEIPTS_VERSION ? receipts : [];
-}
-
-/** Resolves to the function that releases a lock. Throws only if the signal is aborted. */
-async function acquire(name: string, signal: AbortSignal): Promise<() => void> {
-  const request = (options: LockOptions) =>
-    new Promise<() => void>((resolve, reject) => {
-      navigator.locks.request(name, options, () => new Promise<void>((release) => resolve(release))).catch(reject);
-    });
-  signal.throwIfAborted();
-  const waiting = new AbortController();
-  const timer = setTimeout(() => waiting.abort(), LOCK_TIMEOUT_MS);
-  signal.addEventListener("abort", () => waiting.abort());
-  try {
-    return await request({ signal: waiting.signal });
-  } catch {
-    signal.throwIfAborted();
-    // A sandboxed frame gets no locks at all.
-    return await request({ steal: true }).catch(() => () => {});
-  } finally {
-    clearTimeout(timer);
-  }
 }

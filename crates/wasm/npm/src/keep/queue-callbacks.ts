@@ -11,6 +11,7 @@ interface WaitingCallback {
 
 export class QueueCallbacks {
   #waiting = new Set<WaitingCallback>();
+  #queuedKeys = new Set<string>();
 
   /** Returns the result of a command. Before a success, `onQueued` is called in any case. */
   async during<Result>(result: Promise<Result>, key: string, onQueued: () => void): Promise<Result> {
@@ -28,11 +29,12 @@ export class QueueCallbacks {
   take({ pending, queued }: OfflineState): void {
     if (this.#waiting.size === 0) return;
     const rejectedKeys = new Set(pending.filter(({ rejection }) => rejection !== undefined).map(({ key }) => key));
-    const queuedKeys = new Set(queued);
+    this.#queuedKeys = new Set(queued);
     for (const callback of this.#waiting) {
       callback.isRejected ||= rejectedKeys.has(callback.key);
-      // A command with an invalid argument is listed too, until its error arrives in the same task.
-      if (!callback.isRejected && queuedKeys.has(callback.key)) setTimeout(() => this.#call(callback));
+      const isQueued = () => !callback.isRejected && this.#queuedKeys.has(callback.key);
+      // A command with an invalid argument is listed too, until it fails in the same task.
+      if (isQueued()) setTimeout(() => isQueued() && this.#call(callback));
     }
   }
 

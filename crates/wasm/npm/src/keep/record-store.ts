@@ -11,9 +11,12 @@ export const KEY_USAGES: KeyUsage[] = ["encrypt", "decrypt"];
 /** The part with the local log. Its records are the user's only copy, so nothing but `forget` may remove one. */
 export const LOG = "log";
 
+/** The part with the digests of the releases that have opened the local log, by their numbers. */
+export const RELEASES = "releases";
+
 export type Bytes = Uint8Array<ArrayBuffer>;
 
-/** Records by their names. A write is on the disk when it resolves. */
+/** Records by their names. A write is on the disk when it resolves. A record whose content is lost reads as empty. */
 export interface RecordStore {
   key: CryptoKey;
   /** Returns the records whose names begin with a prefix. */
@@ -22,19 +25,37 @@ export interface RecordStore {
   names(prefix: string): Promise<string[]>;
   /** Returns the records with these names, without listing the others. A missing one is undefined. */
   get(names: string[]): Promise<(Bytes | undefined)[]>;
-  /** Writes a record unless its name exists. Of all tabs and processes that try the same name, one gets true. */
-  create(name: string, bytes: Bytes): Promise<boolean>;
+  /**
+   * Writes new records in order, and returns how many. It ends at or before the first name that exists. Of all tabs and
+   * processes that try the same name, one gets it.
+   */
+  create(records: [string, Bytes][]): Promise<number>;
   /**
    * Makes these the only records whose names begin with a prefix. Those without bytes stay as they are. If some of
-   * them are missing, nothing is written, and their names are returned.
+   * them are missing, their names are returned. Nothing is written then, unless they have gone in that very moment.
    */
   write(prefix: string, records: Map<string, Bytes | undefined>): Promise<string[]>;
-  remove(names: string[]): Promise<void>;
+  /** Writes records, and removes those without bytes. None of the changes takes effect without those before it. */
+  update(records: [string, Bytes | undefined][]): Promise<void>;
   close(): void;
 }
 
 export function isFull(error: Error & { code?: unknown }): boolean {
   return error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
+}
+
+/** Returns the error of a call that has stored nothing. */
+export function storageError(cause: Error): Error {
+  const message = isFull(cause)
+    ? "the storage is full"
+    : `the storage cannot be used: ${cause?.message || cause?.name}`;
+  return coded("storage-failed", message, cause);
+}
+
+/** Returns the error of a write that may have taken effect, and cannot be read back. */
+export function unknownOutcomeError(cause: Error): Error {
+  const error = coded("storage-failed", `the outcome is unknown, since ${storageError(cause).message}`, cause);
+  return Object.assign(error, { isOutcomeUnknown: true });
 }
 
 /** The name of the error for a local log without its key. */

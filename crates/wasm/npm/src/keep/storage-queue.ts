@@ -1,11 +1,8 @@
 // Serialises an engine's access to its store, and turns failures into a status.
 
 import type { Keep } from "../messages/keep-option.js";
-import { EncryptedStore, ROWS } from "./encrypted-store.js";
-import { isFull } from "./record-store.js";
-
-/** The prefix of the records that hold events. */
-export const EVENTS = "events";
+import { EncryptedStore, EVENTS, ROWS } from "./encrypted-store.js";
+import { storageError } from "./record-store.js";
 
 /** Runs the tasks of one engine on its store, one after the other. */
 export class StorageQueue {
@@ -75,15 +72,19 @@ export class StorageQueue {
     this.#changed();
   }
 
+  /** Removes all that the server can give again. */
+  async makeRoom(store: EncryptedStore): Promise<void> {
+    await store.removeCaches();
+    this.removals += 1;
+    this.note("the kept events had to make room for a command");
+  }
+
   close(): void {
     void this.#last.then(() => this.#store?.close());
   }
 
   #fail(part: string, error: Error): void {
-    this.#failures.set(
-      part,
-      isFull(error) ? "the storage is full" : `the storage cannot be used: ${error?.message || error?.name}`,
-    );
+    this.#failures.set(part, storageError(error).message);
     this.#changed();
   }
 }

@@ -2,11 +2,12 @@
 
 import { parseExact } from "../app/exact-json.js";
 import { plainType } from "../app/versions.js";
+import { coded } from "../border.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "../messages/offline-state.js";
 import { type DecryptionCache, type EncryptedStore, nameOf } from "./encrypted-store.js";
 
 export const COMMANDS = "commands";
-const WITHDRAWN = "withdrawn";
+export const WITHDRAWN = "withdrawn";
 
 /** A record whose absence shows that the store is new. */
 export const MARK = ["mark", "mark"] as const;
@@ -31,6 +32,8 @@ export type StoredCommands = Map<string, (StoredCommand & { failure?: CommandFai
 
 /** A withdrawn command. Its time tells it from a later one with the same key. */
 export type Withdrawal = Pick<PendingCommand, "key" | "time">;
+
+export const withdrawnError = () => coded("aborted", "the command was withdrawn");
 
 const parse = (text: string | undefined) => JSON.parse(text ?? "null") ?? undefined;
 
@@ -70,13 +73,18 @@ export async function channelOf(user: string): Promise<BroadcastChannel> {
   return new BroadcastChannel(`everview-${await nameOf(user)}`);
 }
 
-/** Returns all commands, or only the one with a name. */
-export async function readCommands(
-  store: EncryptedStore,
-  only?: string,
-  cache?: DecryptionCache,
-): Promise<StoredCommands> {
-  const texts = await store.read(COMMANDS, only, cache);
+const recordsOf = (names: string[]) => names.flatMap((name) => [`${name}.sent`, `${name}.failure`]);
+
+export async function readCommands(store: EncryptedStore, cache?: DecryptionCache): Promise<StoredCommands> {
+  return commandsOf(await store.read(COMMANDS, "", cache));
+}
+
+/** Returns the commands with these names, as far as they exist. */
+export async function getCommands(store: EncryptedStore, names: string[]): Promise<StoredCommands> {
+  return commandsOf(await store.get(COMMANDS, recordsOf(names)));
+}
+
+function commandsOf(texts: Map<string, string | undefined>): StoredCommands {
   const found: StoredCommands = new Map();
   for (const [whole, text] of texts) {
     const [name, kind] = whole.split(".");
@@ -88,43 +96,28 @@ export async function readCommands(
   return found;
 }
 
-export async function putCommand(store: EncryptedStore, sent: StoredCommand, cache?: DecryptionCache): Promise<void> {
-  await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent), cache);
-}
-
-/** Stores the failure of a command, unless the sending tab has received the result and removed the command meanwhile. */
-export async function putFailure(store: EncryptedStore, name: string, failure: CommandFailure): Promise<void> {
-  await store.replace(
-    `${COMMANDS}.${name}`,
-    new Map(Object.entries({ sent: undefined, failure: JSON.stringify(failure) })),
+/** Writes commands, none without those before it. */
+export async function putCommands(store: EncryptedStore, all: StoredCommand[], cache?: DecryptionCache): Promise<void> {
+  const texts = all.map(
+    async (sent): Promise<[string, string]> => [`${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent)],
   );
+  await store.update(COMMANDS, await Promise.all(texts), cache);
 }
 
 export function removeCommands(store: EncryptedStore, names: string[]): Promise<void> {
-  return store.removeAll(
+  return store.update(
     COMMANDS,
-    names.flatMap((name) => [`${name}.sent`, `${name}.failure`]),
+    recordsOf(names).map((name) => [name, undefined]),
   );
 }
 
 /** Removes a command that waits, and notes that for the tab that has sent it. Returns false if there is none. */
 export async function withdrawCommand(store: EncryptedStore, key: string): Promise<boolean> {
   const name = await nameOf(key);
-  const sent = (await readCommands(store, name)).get(name);
+  const sent = (await getCommands(store, [name])).get(name);
   if (!sent || sent.failure) return false;
   // In this order, a full storage has room for the note.
   await store.remove(COMMANDS, name);
   await store.put(WITHDRAWN, name, JSON.stringify({ key, time: sent.time, until: Date.now() + WITHDRAWN_MS }));
   return true;
-}
-
-/** Returns the withdrawals, and removes old ones. */
-export async function readWithdrawals(store: EncryptedStore): Promise<Withdrawal[]> {
-  const withdrawals = [];
-  for (const [name, text] of await store.read(WITHDRAWN)) {
-    const withdrawal = parse(text);
-    if (withdrawal?.until > Date.now()) withdrawals.push(withdrawal);
-    else await store.remove(WITHDRAWN, name);
-  }
-  return withdrawals;
 }

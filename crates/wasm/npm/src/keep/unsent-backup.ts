@@ -7,7 +7,12 @@ import { backupOf, readUnsent, writeUnsent } from "./forget.js";
 import { hasDatabase } from "./indexeddb.js";
 
 /** Moves the commands of a user's backup into their store. If that fails, the backup stays for the next visit. */
-export async function recoverUnsent(keep: Keep): Promise<void> {
+export function recoverUnsent(keep: Keep): Promise<void> {
+  // Of tabs that start together, one may delete the backup while another reads it.
+  return moveBack(keep).catch(() => moveBack(keep));
+}
+
+async function moveBack(keep: Keep): Promise<void> {
   const backup = backupOf(keep);
   const { user, folder } = placeOf(backup);
   const name = await nameOf(user);
