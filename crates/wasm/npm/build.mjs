@@ -206,7 +206,7 @@ async function bundleHosts() {
   await bundle("page-side.js", "es");
   copyFileSync(join(modules, PARSER, "LICENSE"), join(folder, `LICENSE-${PARSER}`));
   // Only the bundles can import the parser.
-  for (const file of ["host.js", "engine/sse-reader.js"]) rmSync(join(folder, file));
+  for (const file of ["host/host.js", "host/following-mode.js", "engine/sse-reader.js"]) rmSync(join(folder, file));
 }
 
 /** Makes `jest.cjs`. It reads the file of the module, so it does without the scripts that carry its bytes. */

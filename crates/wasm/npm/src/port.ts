@@ -38,6 +38,15 @@ function endTo(other: () => Port): Port {
   };
 }
 
+/** An object whose methods with these names are called through a port. */
+interface Served<News, Name> {
+  /** True if the answers have to wait for the next news. */
+  holdsAnswers: boolean;
+  news(calls: readonly Name[]): News;
+  inTurn(name: Name, run: () => unknown): unknown;
+  close(): void;
+}
+
 /** The message of a page that has taken a message, and can take the next one. */
 const TAKEN = "taken";
 
@@ -45,13 +54,13 @@ const TAKEN = "taken";
  * Carries out calls, and returns a function that ends this. `soon` calls a function when the calls that have arrived
  * are done, so that their news is told once.
  */
-export function serve<News>(
+export function serve<News, Name extends string>(
   port: Port,
-  make: (changed: () => void) => { news(calls: readonly string[]): News; close(): void; inTurn(name: string, run: () => unknown): unknown; holdsAnswers?: boolean },
+  make: (changed: () => void) => Served<News, Name>,
   soon: (run: () => void) => void,
 ): () => void {
   let answers: Answer[] = [];
-  let answeredNames: string[] = [];
+  let answeredNames: Name[] = [];
   let [isDue, isTaken, isEnded] = [false, true, false];
   const tell = () => {
     if (isEnded) return;

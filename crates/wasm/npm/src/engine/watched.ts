@@ -1,5 +1,5 @@
 import { closeList, pollList } from "../everview_bg.js";
-import type { Change, Watch } from "../messages/change.js";
+import type { Watch } from "../messages/change.js";
 import { type Asked, withTexts } from "../messages/table.js";
 import type { HostedEngine } from "./hosted-engine.js";
 

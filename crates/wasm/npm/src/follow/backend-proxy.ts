@@ -2,28 +2,15 @@
 // turns their results into the follower's inputs.
 
 import { parseExact } from "../app/exact-json.js";
-import type { Command, Outcome } from "../exports.js";
 import type { PushLock } from "../keep/push-lock.js";
 import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
-
-/** A request of the follower, as `live.js` passes it on. */
-interface FollowerRequest {
-  number: number;
-  signal: AbortSignal;
-  step(input: "pulled" | "sent" | "pushed" | "changed", text?: string): void;
-}
-
-/** A queued command of `live.js`, which sets its outcome once the follower has one. */
-interface CommandSender {
-  command: Command;
-  outcome?: Outcome;
-}
+import type { BackendTransport, CommandSender, FollowerRequest } from "./connection-options.js";
 
 /** The follower keeps a cursor as JSON, so that a number returns to the backend as a number. */
 const cursorOf = (json: string | undefined) => json && JSON.parse(json);
 
 /** `pull`, `push` and `listen` throw if the page's function does, and when their request is aborted. */
-export class BackendProxy {
+export class BackendProxy implements BackendTransport {
   #settings: BackendSettings;
   #lock: PushLock | undefined;
   #changed: () => void;
@@ -36,10 +23,8 @@ export class BackendProxy {
     this.#changed = changed;
   }
 
-  /** The options of `live.js` that make it follow this backend. */
-  get followOptions(): object {
-    const { name, pollMs } = this.#settings;
-    return { backend: this, isBackend: true, addresses: [name], pollMs };
+  get pollMs(): number | undefined {
+    return this.#settings.pollMs;
   }
 
   /** Returns the requests that the page has yet to get. */
@@ -56,13 +41,13 @@ export class BackendProxy {
   }
 
   async pull(request: FollowerRequest, after: string | undefined): Promise<void> {
-    request.step("pulled", await this.#call(request, { kind: "pull", after: cursorOf(after) }));
+    request.pulled(await this.#call(request, { kind: "pull", after: cursorOf(after) }));
   }
 
   async push(request: FollowerRequest, sender: CommandSender): Promise<void> {
     const { type, stream, data = "{}", key } = sender.command;
     const push = async () => {
-      request.step("sent");
+      request.sent();
       try {
         return await this.#call(request, { kind: "push", command: { type, stream, data: parseExact(data), key } });
       } catch (error) {
@@ -73,14 +58,15 @@ export class BackendProxy {
     };
     // The follower is still in the step that has asked for this.
     await undefined;
-    request.step("pushed", await (this.#lock?.pushOnce(sender.command, request.signal, push) ?? push()));
+    request.pushed(await (this.#lock?.pushOnce(sender.command, request.signal, push) ?? push()));
   }
 
   async listen(request: FollowerRequest, after: string | undefined): Promise<void> {
     await this.#call(request, { kind: "listen", after: cursorOf(after) });
   }
 
-  #call({ number, signal, step }: FollowerRequest, call: BackendCall): Promise<string | undefined> {
+  #call(from: FollowerRequest, call: BackendCall): Promise<string | undefined> {
+    const { number, signal } = from;
     const send = (request: BackendCall | { kind: "abort" }) => {
       this.#unsent.push({ ...request, backend: this.#settings.id, call: number });
       this.#changed();
@@ -93,7 +79,7 @@ export class BackendProxy {
         reject(signal.reason);
       });
       this.#receivers.set(number, ({ kind, text }) => {
-        if (kind === "changed") step("changed");
+        if (kind === "changed") from.changed();
         else if (kind === "returned") resolve(text);
         else reject(new Error(text));
       });

@@ -1,8 +1,5 @@
 // The single reads that wait while a log is loaded. Their results could not say that they are partial.
 
-/** The calls of a host that read rows or events once. */
-export const SINGLE_READS = ["aggregate", "find", "findAt", "inquire"];
-
 export class ReadQueue {
   #waiting: { resolve(): void; reject(error: unknown): void }[] = [];
 

@@ -1,6 +1,7 @@
 // The inputs of `add`, as the page sends them to its engine.
 
 import type { ReadOptions } from "../exports.js";
+import type { Added } from "./news.js";
 
 export interface AddOptions extends ReadOptions {
   /** True to store the readable records of an input, and to report the others in the result instead of throwing. */
@@ -11,3 +12,13 @@ export interface AddOptions extends ReadOptions {
 export type InputForm = AddOptions | "plain" | undefined;
 
 export type InputPart = Uint8Array | string;
+
+/** An input of `add` that the engine has begun to read. */
+export interface OpenInput {
+  /** Reads a part of an input that goes on. If this throws, call `drop`. */
+  read(part: InputPart): void;
+  /** Reads the last part, and returns the result for all of the input. If this throws, nothing of it stays. */
+  end(part: InputPart): Added | Promise<Added>;
+  /** Takes back an input that has failed. */
+  drop(): void;
+}

@@ -1,7 +1,5 @@
 // Says which events of a log a later release may have written.
 
-import type { FollowingEngine } from "../../follow/following-engine.js";
-
 /** The release that has written an event: this one or an earlier one, a later one, or any of these. */
 export type Author = "known" | "later" | "uncertain";
 
@@ -14,25 +12,6 @@ export interface Authorship {
   /** Changes whenever events that were checked may have been replaced. */
   readonly edition: string;
   authorAt(position: number): Author;
-}
-
-/** A backend says nothing about releases. All that it had when the page came is history, and the rest may be later. */
-export function backendAuthorship(engine: FollowingEngine): () => Authorship | undefined {
-  let caughtUp: { reloads: number; position: number } | undefined;
-  return () => {
-    const connection = engine.__connection;
-    if (!engine.state || connection.isLoading) return undefined;
-    const { status, reloads = 0 } = engine.state;
-    if (caughtUp?.reloads !== reloads) caughtUp = undefined;
-    if (status === "live" && !connection.lacksLatest) caughtUp ??= { reloads, position: engine.confirmed };
-    const historyEnd = caughtUp?.position ?? engine.confirmed;
-    return {
-      hasHistory: historyEnd > 0,
-      laterAfter: historyEnd,
-      edition: `${reloads} ${connection.lacksPast} ${historyEnd}`,
-      authorAt: (position) => (position <= historyEnd ? "uncertain" : "later"),
-    };
-  };
 }
 
 /** Stands for the release of a step that was read from a file, which any release may have exported. */
