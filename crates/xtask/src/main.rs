@@ -18,9 +18,9 @@
 //! Each command fetches the tools that it needs. `programs.rs` explains where they go.
 //!
 //! `test/step.rs` lists the steps of both `lint` and `test`. Of the project's own checks,
-//! `test/tidy.rs` has the rules for files and crates, `test/layers.rs` the direction of imports,
-//! and `test/manual.rs` checks the links and error codes in the docs. The files in `api` define
-//! what a release offers: Rust items, their auto traits, and the program's interface.
+//! `test/tidy.rs` has the rules for files and crates, `test/layers.rs` and `test/package_layers.rs`
+//! the direction of imports, and `test/manual.rs` checks the links and error codes in the docs.
+//! The files in `api` list the arguments and routes that a release offers.
 //!
 //! `tool.rs` pins the versions of tools. `npm/platform.rs` builds the npm packages that contain the
 //! program, `dashboard/bundle.rs` builds the dashboard, and `bench/visit.rs` measures pages in

@@ -12,6 +12,7 @@ mod layers;
 mod manual;
 mod openapi;
 mod package;
+mod package_layers;
 mod packaged;
 mod python;
 mod readme;

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 
 use super::gate::Gate;
-use super::{layers, manual};
+use super::{layers, manual, package_layers};
 use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
@@ -68,6 +68,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
         problems.extend(file_problems(Path::new(file), text));
     }
     problems.extend(layers::problems(&files));
+    problems.extend(package_layers::problems(&files));
     ensure!(problems.is_empty(), "\n  {}", problems.join("\n  "));
     Ok(())
 }

@@ -1,6 +1,5 @@
 // A second engine that follows from a snapshot. Queries read it while the page's own engine loads all events.
 
-import { ConnectionLimit } from "../browser/connection-limit.js";
 import type { Connection } from "./connection.js";
 import type { ConnectionOptions } from "./connection-options.js";
 
