@@ -79,15 +79,16 @@ function userOf({ user: id, rights = id === "$anonymous" ? {} : undefined }) {
 }
 
 /** Returns the third argument of a decide function. */
-function contextOf(asked, find, exactJson) {
+function contextOf(asked, find, { exactJson, dataJson }) {
   const row = (view, key) => {
     const parts = Array.isArray(key) ? key : [key];
     if (typeof view !== "string" || parts.some((part) => Object(part) === part && !(part instanceof Date))) {
       throw new TypeError("expected the name of a view and a key for `row`: one value, or a list of values");
     }
-    const found = find(view.toWellFormed(), exactJson(parts));
+    const isMissing = (part) => part === undefined || Number.isNaN(part);
+    const found = find(view.toWellFormed(), dataJson(parts.map((part) => (isMissing(part) ? null : part))));
     // A missing value is written as null, and must not find the group of nulls.
-    return parts.some((part) => part === undefined || Number.isNaN(part)) ? undefined : found?.[0];
+    return parts.some(isMissing) ? undefined : found?.[0];
   };
   const rows = (view, range) => {
     const found = typeof view === "string" && isObject(range) && isRange(range) && find(view.toWellFormed(), exactJson(range));
@@ -223,7 +224,7 @@ export class Decider {
       const wellFormed = (_, part) => (typeof part === "string" ? part.toWellFormed() : part);
       return JSON.stringify({ field, problem, issues: issues.slice(0, MAX_ISSUES) }, wellFormed);
     }
-    const decided = run(state, value, contextOf(asked, row, this.#json.exactJson));
+    const decided = run(state, value, contextOf(asked, row, this.#json));
     if (isObject(decided) && typeof decided.rejected === "string") {
       return JSON.stringify(decided.rejected.toWellFormed());
     }

@@ -1,6 +1,7 @@
 // Events as programs write them, and as the engine reads them.
 
-import { dataJson } from "./app/exact-json.js";
+import { exactJson } from "./app/exact-json.js";
+import { takeValue } from "./app/take-value.js";
 import { coded } from "./border.js";
 
 /** An event. What is left out is filled in. */
@@ -30,32 +31,41 @@ export function newId(): string {
   return `${session}-${(last += 1)}`;
 }
 
-/** Returns events as lines of JSON. */
+/** Returns the results of `takeEvent` as lines of JSON. */
 export function linesOf(events: readonly EventInput[]): string {
   return events.map((event) => lineOf(event)).join("\n");
 }
 
 /** Returns true unless the way in which an event's time is written has to be detected. */
-export function hasPlainTime(event: { time?: unknown; toJSON?: unknown }): boolean {
-  const { time, toJSON } = event ?? {};
-  return !toJSON && (typeof time === "string" ? RFC_3339.test(time) : time == null || time instanceof Date);
+export function hasPlainTime({ time }: { time?: unknown }): boolean {
+  return typeof time === "string" ? RFC_3339.test(time) : time == null || time instanceof Date;
 }
 
-export function requireType(event: EventInput): void {
+/** Returns a copy of a program's event as it is now. Throws `argument-invalid`. */
+export function takeEvent(given: EventInput, index: number): EventInput {
+  let event: EventInput;
+  try {
+    event = takeValue(given, "event");
+  } catch (cause) {
+    const { message, field } = cause as Error & { field?: string };
+    throw Object.assign(coded("argument-invalid", `event ${index}, \`${given?.type}\`: ${message}`, cause), { field });
+  }
   if (typeof event?.type !== "string") {
     throw coded("argument-invalid", `expected a string for the \`type\` of an event, found ${typeof event?.type}`);
   }
+  markText(event);
+  return event;
+}
+
+/** Says that the data of an event is a text, if it is one. As in a file, the engine would else decode JSON or base64 in it. */
+export function markText(event: Record<string, unknown>): void {
+  if (typeof event.data === "string") event.datacontenttype ??= "text/plain";
 }
 
 function lineOf(event: EventInput): string {
-  requireType(event);
-  try {
-    // Copying the event to fill it in would take longer than writing it.
-    const id = event.id === undefined ? `"id":"${newId()}",` : "";
-    const source = event.source === undefined ? '"source":"/",' : "";
-    const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
-    return `{${version}${id}${source}${dataJson(event).slice(1)}`;
-  } catch (cause) {
-    throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
-  }
+  // More fields in the event would take longer than these texts.
+  const id = event.id === undefined ? `"id":"${newId()}",` : "";
+  const source = event.source === undefined ? '"source":"/",' : "";
+  const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
+  return `{${version}${id}${source}${exactJson(event).slice(1)}`;
 }

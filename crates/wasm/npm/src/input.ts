@@ -1,6 +1,6 @@
-import { type EventInput, type hasPlainTime, linesOf, requireType } from "./events.js";
-import type { InputForm } from "./messages/input.js";
-import type { AddOptions } from "./messages/input.js";
+import { takeValue } from "./app/take-value.js";
+import { type EventInput, type hasPlainTime, linesOf, takeEvent } from "./events.js";
+import type { AddOptions, InputForm } from "./messages/input.js";
 
 /** The bytes of a file, whole or as they come. */
 export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;
@@ -15,18 +15,20 @@ export interface Parts {
   form: InputForm;
 }
 
-/** Returns an input in parts that take little time each. Until `isPlain` has loaded, the engine detects all forms. */
+/**
+ * Returns a copy of an input in parts that take little time each, since the program may change its own while they wait.
+ * Until `isPlain` has loaded, the engine detects all forms.
+ */
 export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: AddOptions, isPlain?: typeof hasPlainTime): Parts {
-  const form = options && { ...options };
-  if (isBuffer(input)) return { first: new Uint8Array(input), form };
-  if (ArrayBuffer.isView(input)) return { first: input as Uint8Array, form };
+  const form = takeValue(options, "options");
+  if (isBuffer(input)) return { first: new Uint8Array(input).slice(), form };
+  if (ArrayBuffer.isView(input)) return { first: new Uint8Array(input.buffer, input.byteOffset, input.byteLength).slice(), form };
   if (input instanceof ReadableStream) return { first: "", rest: input, form };
   if (input instanceof Blob) return partsOf(input.stream(), options);
-  const events = isList(input) ? input : [input];
-  const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...options } as const);
+  const events = Array.from(isList(input) ? input : [input], takeEvent);
+  const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...form } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events), form: ofLines };
-  events.forEach(requireType);
-  return { first: "", rest: [...events], form: ofLines };
+  return { first: "", rest: events, form: ofLines };
 }
 
 /** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */

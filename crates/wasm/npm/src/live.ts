@@ -2,14 +2,14 @@ import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
 import { type InitialRows, LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./messages/change.js";
+import { type Change, type LeftOut, type Summary, type Watch, appliedShared, edited, diffRows, summaryOf } from "./messages/change.js";
+import { shareValue } from "./messages/share-value.js";
 import type { Table } from "./messages/table.js";
-import type { Watch } from "./messages/change.js";
 
 /** The rows of a query, which follow the events. */
 export interface LiveQuery<Row = Record<string, Cell>> extends Summary {
   /**
-   * The rows now. It is the same array until something has changed, and rows that stayed are the same objects.
+   * The rows now, deeply frozen. It is the same array until something has changed, and rows that stayed are the same objects.
    *
    * Throws `view-unknown` and `query-invalid`.
    */
@@ -47,9 +47,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   /** The change from the shown rows to the answer, if it is known. */
   #change: Change | undefined;
   #shown: Table | undefined;
-  #result: LiveResult<Row>;
-  /** The shown rows in the order of the answer, to which changes refer. A page may sort its own array in place. */
-  #ordered: readonly Row[];
+  #result: LiveResult<Row> = LOADING;
   #problem: Error | undefined;
   #listeners = new Listeners();
   #dates: ReadonlySet<string>;
@@ -57,9 +55,12 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   constructor(dates: readonly string[], close: () => void, first?: InitialRows, rendered?: InitialRows) {
     [this.#dates, this.close] = [new Set(dates), close];
     this.rendered = rendered?.result(this.#dates) ?? LOADING;
-    [this.#result, this.#shown] = [first?.result(this.#dates) ?? LOADING, first?.table];
-    this.#ordered = first?.ordered(this.#dates) ?? [];
-    this.isReady = first !== undefined;
+    try {
+      if (first) [this.#result, this.#shown] = [first.result(this.#dates), first.table];
+    } catch {
+      // Cached rows may not fit `dates`. The first answer throws if the present ones do not either.
+    }
+    this.isReady = this.#shown !== undefined;
   }
 
   /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
@@ -130,14 +131,18 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     const isShown = standing !== "held" && (this.answer ?? this.#failure) !== undefined;
     let rows = this.#shown ? before.rows : LOADING.rows;
     if (isShown) {
+      try {
+        if (!this.#failure && this.answer && this.answer !== this.#shown) rows = this.#rowsOf(this.answer, rows);
+      } catch (error) {
+        this.#failure = error as Error;
+      }
       [this.isReady, this.#problem] = [true, this.#failure];
-      if (this.answer && this.answer !== this.#shown) rows = this.#rowsOf(this.answer, rows);
     }
     const isLoading = !this.isReady || standing === "partial";
     const isCurrent = isShown && standing === "current" && !this.#problem && !this.#shown?.doubt;
     const isKnown = rows === before.rows && isLoading === before.isLoading && isCurrent === before.isCurrent;
     if (!isKnown || !isSameSummary(before, this.#shown)) {
-      this.#result = { rows, isLoading, isCurrent, ...summaryOf(this.#shown) };
+      this.#result = shareValue({ rows, isLoading, isCurrent, ...summaryOf(this.#shown) });
     }
     const isSame = before === this.#result && problem === this.#problem && wasReady === this.isReady;
     return isSame ? undefined : () => this.#listeners.call();
@@ -146,11 +151,9 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   #rowsOf(answer: Table, rows: readonly Row[]): readonly Row[] {
     const known = this.#shown?.columns.join("\0") === answer.columns.join("\0") ? this.#shown.rows : undefined;
     const change = this.#change ?? { ...answer, rows: diffRows(known ?? [], answer.rows) };
+    const next = appliedShared(known ? rows : LOADING.rows, change, this.#dates);
     [this.#shown, this.#change] = [answer, undefined];
-    const before = known ? this.#ordered : LOADING.rows;
-    this.#ordered = applied(before, change, this.#dates);
-    if (this.#ordered !== before) return [...this.#ordered];
-    return known ? rows : before;
+    return next;
   }
 }
 

@@ -31,10 +31,10 @@ export function sql(parts: TemplateStringsArray, ...values: readonly SqlValue[])
     }
     if (isLast) return text;
     const value = values[at];
-    if (!Array.isArray(value)) return `${text} ${fragment(value) ?? literal(value)} `;
+    if (!Array.isArray(value)) return `${text} ${fragment(value) ?? literal(value, `${at}`)} `;
     // Elsewhere an empty list would remove an argument.
     if (value.length === 0 && !/\bin\s*\(?\s*$/i.test(text)) throw refused("`IN` before an empty list", `\`${text}\``);
-    const list = Array.from(value, literal).join(", ");
+    const list = Array.from(value, (item, index) => literal(item, `${at}.${index}`)).join(", ");
     return /\(\s*$/.test(text) && /^\s*\)/.test(parts[at + 1]) ? text + list : `${text}(${list})`;
   });
   return Object.freeze(Object.defineProperty({ sql: written.join("") }, FRAGMENT, { value: true }));
@@ -46,7 +46,8 @@ function fragment(value: unknown): string | undefined {
   return /^\s*(and\b|or\b|$)/i.test(text) ? text : `(${text})`;
 }
 
-function literal(value: unknown): string {
+/** `path` has the index of the value in the template, and then the one in its list. */
+function literal(value: unknown, path: string): string {
   if (value === null || typeof value === "boolean") return String(value).toUpperCase();
   if (value instanceof Date && /^\d/.test(value.toJSON())) return `'${value.toJSON()}'`;
   // Half a surrogate pair would arrive as another character.
@@ -54,7 +55,10 @@ function literal(value: unknown): string {
   // After another minus, a bare one would begin a comment.
   if (typeof value === "bigint" || Number.isFinite(value)) return (value as number) < 0 ? `(${value})` : `${value}`;
   const found = typeof value === "number" ? value : Object.prototype.toString.call(value).slice(8, -1).toLowerCase();
-  throw refused("a well-formed text, a finite number, a boolean, null, a valid date or a list of these", `${found}`);
+  throw refused(
+    "a well-formed text, a finite number, a boolean, null, a valid date or a list of these",
+    `${found} in \`values.${path}\``,
+  );
 }
 
 function refused(expected: string, found: string): Error {

@@ -379,13 +379,13 @@ test("one changed row of a list of 10,000 is the only one that leaves WebAssembl
   assert.deepEqual(poll(), [kept(0, 17), kept(18, 2_501), ["o-17", 5_001, null], kept(2_501, 10_000)]);
 });
 
-test("a page that sorts the rows in place does not disturb their changes", async (context) => {
+test("a page cannot sort the rows in place, which would disturb their changes", async (context) => {
   const shop = await opened(context);
   await shop.add([placed("a", 1), placed("b", 2), placed("c", 3), placed("d", 4)]);
   const live = shop.live({ view: "orders", orderBy: "cents" });
   await until(live, () => live.isReady);
 
-  live.rows.reverse();
+  assert.throws(() => live.rows.reverse(), TypeError);
   await shop.add(placed("b", 2.5));
 
   assert.deepEqual(Object.entries(cents(live)), [["a", 1], ["b", 2.5], ["c", 3], ["d", 4]]);

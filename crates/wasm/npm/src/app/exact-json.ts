@@ -1,5 +1,7 @@
 // Reads and writes JSON without rounding large integers. Pages and the server both run this file.
 
+import { takeValue } from "./take-value.js";
+
 /** Most texts have no large integer, and need only `JSON.parse`. */
 const MAY_HAVE_LARGE_INTEGER = /(?:^|[[:,\s])-?\d{16}/;
 
@@ -35,27 +37,9 @@ export function exactJson(value: unknown, replacer?: Replacer): string {
   }
 }
 
-/** Returns `exactJson` of data that will be stored. Throws for a value that JSON would turn into null or `{}`. */
+/** Returns `exactJson` of a program's data. Throws as `takeValue` does. */
 export function dataJson(data: unknown): string {
-  const json = exactJson(data);
-  // Most data has neither, and needs no search.
-  if (json?.includes("null") || json?.includes("{}")) refuseLost(data, []);
-  return json;
-}
-
-function refuseLost(value: unknown, path: string[]): void {
-  if (typeof value !== "number" && (typeof value !== "object" || !value)) return;
-  // Unlike `instanceof`, this knows the objects of other frames too.
-  const kind = Object.prototype.toString.call(value).slice(8, -1);
-  const isNumeric = kind === "Number" || kind === "Date";
-  if (isNumeric ? Number.isFinite(+value) : "toJSON" in Object(value)) return;
-  const fields = Object.entries(value);
-  // A Map, a File and their like keep their content where JSON does not look.
-  if (fields.length === 0 && kind !== "Object" && kind !== "Array") {
-    const message = `JSON cannot hold ${isNumeric ? value : `the ${kind}`} in \`${path.join(".") || "data"}\``;
-    throw Object.assign(new TypeError(message), { code: "argument-invalid" });
-  }
-  for (const [name, part] of fields) refuseLost(part, [...path, name]);
+  return exactJson(takeValue(data));
 }
 
 function jsonWithBigints(value: unknown, replacer: Replacer = (_, part) => part): string {

@@ -43,8 +43,8 @@ export interface Projection<Row = Unknown, Column extends string = string, Event
 }
 
 interface ProjectionOptions<First, State, Event extends { type: string }, Key, Column> {
-  /** Returns the `id` of the row that an event is about, or undefined to skip the event. */
-  key: (event: Fixed<Event> & LogAttributes) => Key | undefined;
+  /** Returns the `id` of the row that an event is about, or null or undefined to skip the event. */
+  key: (event: Fixed<Event> & LogAttributes) => Key | null | undefined;
   /** Returns the state after an event, or null to delete the row. It must be pure. */
   evolve: (state: State, event: Event) => Fixed<State> | null | undefined;
   /** Returns the state of a row that does not exist. By default, that is null. */

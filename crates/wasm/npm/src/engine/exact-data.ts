@@ -1,12 +1,26 @@
-// Lets the handlers and deciders of every engine get large integers exactly.
+// Lets every engine check the objects that it is given, and its handlers and deciders get large integers exactly.
 //
 // `projector.js` and `decider.js` can import nothing, so they ask a definition for its `~json`.
 
 import { dataJson, exactJson, parseExact } from "../app/exact-json.js";
+import { takeValue } from "../app/take-value.js";
 import { guard } from "../border.js";
 import { Engine } from "../exports.js";
 
 const JSON_FUNCTIONS = { parseExact, exactJson, dataJson };
+
+/** The methods whose objects cross as JSON. */
+const DATA_METHODS = [
+  "addIndex",
+  "aggregate",
+  "dispatch",
+  "explain",
+  "fork",
+  "forkWith",
+  "query",
+  "queryAt",
+  "subscribe",
+];
 
 let isInstalled = false;
 
@@ -20,13 +34,18 @@ function withJson(definition: unknown): unknown {
 export function installExactData(): void {
   if (isInstalled) return;
   isInstalled = true;
-  for (const method of ["register", "registerDecider"]) {
+  mapArguments(["register", "registerDecider"], withJson);
+  mapArguments(DATA_METHODS, (value) => (typeof value === "object" ? takeValue(value, "argument") : value));
+}
+
+function mapArguments(methods: string[], map: (value: unknown) => unknown): void {
+  for (const method of methods) {
     guard(
       Engine.prototype,
       method,
       (call) =>
         function (...values) {
-          return call.apply(this, values.map(withJson));
+          return call.apply(this, values.map(map));
         },
     );
   }

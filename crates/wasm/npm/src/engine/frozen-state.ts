@@ -1,95 +1,141 @@
-// Keeps the states of projections from changing. Each is a part of the past, and shares most of itself with the next.
+// Calls reducers with frozen states. Each state is a part of the past, and shares most of itself with the next.
+//
+// In strict mode, a change to a frozen state throws. Other code, such as CommonJS or a bundle for a `<script>`, loses the
+// change silently, and nothing tells which kind a function is. So a reducer also runs on a copy, which shows the change.
 
 import type { Reducer } from "../app/projection.js";
+import { FrozenCollectionError, hasFields, isPlainObject, shareValue } from "../messages/share-value.js";
+import type { PlainEvent } from "./projection-batch.js";
 
 type Fields = Record<string, unknown>;
 
-/** The error of a change to a frozen Map or Set. */
-class FrozenCollectionError extends TypeError {}
-
-/** Returns properties that hide some methods. `Object.freeze` alone does not stop those of Maps, Sets and Dates. */
-function guardsOf(methods: string[], Failure: new (message: string) => Error): PropertyDescriptorMap {
-  const value = () => {
-    throw new Failure("the state of a projection is frozen: change a copy of it");
-  };
-  return Object.fromEntries(methods.map((method) => [method, { value }]));
-}
-
-const DATE_SETTERS = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith("set"));
-const DATE_GUARDS = guardsOf(DATE_SETTERS, TypeError);
-const MAP_GUARDS = guardsOf(["set", "delete", "clear"], FrozenCollectionError);
-const SET_GUARDS = guardsOf(["add", "delete", "clear"], FrozenCollectionError);
-
-/** Returns true for an object without a class, also if another realm has made it. */
-export function isPlainObject(value: unknown): value is Fields {
-  if (typeof value !== "object" || value === null) return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-
-/** Returns true for a state whose fields become those of its row. */
-export function hasFields(state: unknown): state is Fields {
-  return Object.prototype.toString.call(state) === "[object Object]";
-}
-
 /**
- * Freezes the parts of a state that the one before it lacks. Functions and nested objects of other classes go to
- * `onInstance` instead, since libraries of dates and decimals fill caches in theirs.
+ * The number of values that the check may copy: at most, and for each batch and event. A copy takes time in proportion
+ * to the whole state, and a reducer only to what it changes. So a long load checks a sample of the events of large states.
  */
-export function freezeState(state: unknown, before: unknown, onInstance?: (instance: object) => void): void {
-  const freezeFields = (fields: Fields, old: unknown) => {
-    for (const name in Object.freeze(fields)) freeze(fields[name], (old as Fields | undefined)?.[name]);
-  };
-  const freeze = (part: unknown, old?: unknown): void => {
-    if (part === old || (typeof part !== "object" && typeof part !== "function") || Object.isFrozen(part)) return;
+const MAX_CREDIT = 250_000;
+const BATCH_CREDIT = 1_000;
+const EVENT_CREDIT = 32;
+
+/** A mutable copy of a frozen state. Unlike `structuredClone`, it keeps classes. */
+class StateCopy {
+  readonly state: unknown;
+  /** The number of its values. */
+  size = 0;
+  /** The copy of each frozen list and object, with its first content. */
+  #watched: [copy: object, first: object][] = [];
+  #copiesInstances: boolean;
+
+  /** Nested instances are never frozen. A run that does not count needs copies of them too. */
+  constructor(state: unknown, { copiesInstances }: { copiesInstances: boolean }) {
+    this.#copiesInstances = copiesInstances;
+    this.state = this.#copyOf(state);
+  }
+
+  /** True if a field or an item has changed. Maps and Sets throw in any mode, and need no watching. */
+  get isChanged(): boolean {
+    return this.#watched.some(([copy, first]) => differs(copy as Fields, first as Fields));
+  }
+
+  #copyOf(part: unknown): unknown {
+    this.size += 1;
+    if (typeof part !== "object" || part === null) return part;
     if (Array.isArray(part)) {
-      const oldItems = Array.isArray(old) ? old : [];
-      Object.freeze(part);
-      for (let at = 0; at < part.length; at += 1) if (part[at] !== oldItems[at]) freeze(part[at], oldItems[at]);
-    } else if (isPlainObject(part)) {
-      freezeFields(part, old);
-    } else if (part instanceof Map || part instanceof Set) {
-      Object.freeze(Object.defineProperties(part, part instanceof Map ? MAP_GUARDS : SET_GUARDS));
-      for (const item of part.values()) freeze(item);
-    } else if (part instanceof Date) {
-      Object.freeze(Object.defineProperties(part, DATE_GUARDS));
-    } else {
-      onInstance?.(part as object);
+      const items = Array.from(part, (item) => this.#copyOf(item));
+      if (Object.isFrozen(part)) this.#watched.push([items, [...items]]);
+      return items;
     }
-  };
-  if (hasFields(state)) {
-    if (!isPlainObject(state)) onInstance?.(state);
-    freezeFields(state, before);
-  } else {
-    freeze(state, before);
+    const isPlain = isPlainObject(part);
+    if (!isPlain) {
+      if (part instanceof Map) return new Map(Array.from(part, ([key, item]) => [key, this.#copyOf(item)]));
+      if (part instanceof Set) return new Set(Array.from(part, (item) => this.#copyOf(item)));
+      if (part instanceof Date) return new Date(part);
+      if (!this.#copiesInstances && !(hasFields(part) && Object.isFrozen(part))) return part;
+      if (ArrayBuffer.isView(part)) return structuredClone(part);
+    }
+    const fields: Fields = { ...part };
+    for (const name in fields) fields[name] = this.#copyOf(fields[name]);
+    if (Object.isFrozen(part)) this.#watched.push([fields, { ...fields }]);
+    return part.constructor === Object ? fields : Object.setPrototypeOf(fields, Object.getPrototypeOf(part));
   }
 }
 
-/** Returns a copy of all that `freezeState` has frozen. Unlike `structuredClone`, it keeps classes. */
-function thawed(part: unknown): unknown {
-  if (Array.isArray(part)) return part.map(thawed);
-  if (part instanceof Map) return new Map(Array.from(part, ([key, item]) => [key, thawed(item)]));
-  if (part instanceof Set) return new Set(Array.from(part, thawed));
-  if (part instanceof Date) return new Date(part);
-  if (!hasFields(part) || !Object.isFrozen(part)) return part;
-  const fields = Object.entries(part).map(([name, field]) => [name, thawed(field)]);
-  return Object.setPrototypeOf(Object.fromEntries(fields), Object.getPrototypeOf(part));
+function differs(copy: Fields, first: Fields): boolean {
+  if (Array.isArray(copy) && Array.isArray(first)) {
+    return copy.length !== first.length || first.some((item, at) => !Object.is(item, copy[at]));
+  }
+  for (const name in first) if (!Object.is(first[name], copy[name])) return true;
+  return Object.keys(copy).length !== Object.keys(first).length;
 }
 
-/**
- * Calls a reducer with a frozen state. If it throws, a second call with a copy shows whether a mutation was the cause.
- *
- * Maps and Sets have no methods that return a changed copy, so otherwise pure reducers commonly write
- * `{ ...cart, items: cart.items.set(sku, count) }`. For those, the second call counts.
- */
-export function evolveFrozen(evolve: Reducer["evolve"], state: unknown, event: object): unknown {
-  try {
-    return evolve(state, event);
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error;
-    const next = evolve(thawed(state), event);
-    if (error instanceof FrozenCollectionError) return next;
-    const hint = "return a new state, or pass `(state, event) => evolve(structuredClone(state), event)`";
-    throw new TypeError(`\`evolve\` changes its state, which time travel still needs (${error.message}): ${hint}`);
+function mutationError(detail: string): TypeError {
+  const hint = "return a new state, or pass `(state, event) => evolve(structuredClone(state), event)`";
+  return new TypeError(`\`evolve\` changes its state, which time travel still needs (${detail}): ${hint}`);
+}
+
+/** The reducer of one view. */
+export class FrozenReducer {
+  #reducer: Reducer;
+  #credit = MAX_CREDIT;
+  /** The types of which an event has been checked on a state that exists. */
+  #checkedTypes = new Set<string>();
+
+  constructor(reducer: Reducer) {
+    this.#reducer = reducer;
+  }
+
+  beginBatch(): void {
+    this.#credit = Math.min(this.#credit + BATCH_CREDIT, MAX_CREDIT);
+  }
+
+  /**
+   * Returns the frozen state after an event. Null stands for a row that does not exist. `onInstance` is as in `shareValue`.
+   *
+   * Throws what the reducer throws, and if it changes its state.
+   */
+  next(state: unknown, event: PlainEvent, onInstance?: (instance: object) => void): unknown {
+    const { evolve, initial } = this.#reducer;
+    const given = state ?? (initial ? initial() : null);
+    let next: unknown;
+    let hadCopy = false;
+    try {
+      next = evolve(given, event);
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      // A second call with a copy shows whether a mutation was the cause. Maps and Sets have no methods that return a
+      // changed copy, so otherwise pure reducers commonly write `{ ...cart, items: cart.items.set(sku, count) }`.
+      next = evolve(new StateCopy(given, { copiesInstances: false }).state, event);
+      if (!(error instanceof FrozenCollectionError)) throw mutationError(error.message);
+      hadCopy = true;
+    }
+    if (next instanceof Promise) throw new TypeError("`evolve` must not be asynchronous");
+    if (next === undefined && state !== null) {
+      throw new TypeError(
+        "expected a state or null from `evolve`, found undefined: list the types it knows in `events`",
+      );
+    }
+    // This comes first, so the check cannot change a part of the event that is now in the state.
+    if (next !== state) shareValue(next, state, onInstance);
+    if (!hadCopy && typeof given === "object" && given !== null && this.#losesChange(state, event)) {
+      throw mutationError("outside strict mode, the change would be lost");
+    }
+    return next ?? null;
+  }
+
+  #losesChange(state: unknown, event: PlainEvent): boolean {
+    this.#credit += EVENT_CREDIT;
+    if (this.#credit < 0 && this.#checkedTypes.has(event.type)) return false;
+    if (state !== null) this.#checkedTypes.add(event.type);
+    const { evolve, initial } = this.#reducer;
+    let copy: StateCopy | undefined;
+    try {
+      // A first state may be changed, unless it has parts that another row has too. Only those are frozen.
+      copy = new StateCopy(state ?? initial?.(), { copiesInstances: true });
+      evolve(copy.state, event);
+    } catch {
+      // The copy lacks private fields, and a state with a cycle has none. The first call has counted.
+    }
+    this.#credit = Math.min(this.#credit - (copy?.size ?? MAX_CREDIT), MAX_CREDIT);
+    return copy?.isChanged ?? false;
   }
 }

@@ -9,7 +9,8 @@ import { isProjection, type Projection } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
 import type { ContextDecider, DecideContext, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../messages/change.js";
-import { evolveFrozen, freezeState, hasFields } from "./frozen-state.js";
+import { hasFields } from "../messages/share-value.js";
+import { FrozenReducer } from "./frozen-state.js";
 import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
 
 /** The result of an event that changes no row. */
@@ -22,6 +23,11 @@ type FindIndex = (key: string) => string | undefined;
 interface BatchRow {
   keyText: string;
   state: unknown;
+}
+
+interface RunningView {
+  view: Projection;
+  reducer: FrozenReducer;
 }
 
 type RowId = string | number | bigint;
@@ -40,7 +46,8 @@ export class ProjectionStates {
     if (!isProjection(view)) return view;
     this.#hasProjections = true;
     const { key, columns, events, project } = view;
-    const projector = { key, columns: [...columns, STATE_INDEX], events, project, "~run": this.#run.bind(this, view) };
+    const run = this.#run.bind(this, { view, reducer: new FrozenReducer(view["~reducer"]) });
+    const projector = { key, columns: [...columns, STATE_INDEX], events, project, "~run": run };
     return projector;
   }
 
@@ -85,7 +92,8 @@ export class ProjectionStates {
   }
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
-  #run(view: Projection, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+  #run(running: RunningView, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+    running.reducer.beginBatch();
     const rows = new Map<RowId, BatchRow>();
     const rowWith = (key: RowId) => {
       let row = rows.get(key);
@@ -102,8 +110,8 @@ export class ProjectionStates {
       const { subject } = event;
       if (heldStreams.has(subject)) return UNCHANGED;
       try {
-        const key = keyOf(view, event);
-        return key === undefined ? UNCHANGED : this.#apply(view, rowWith(key), event);
+        const key = keyOf(running.view, event);
+        return key === undefined ? UNCHANGED : this.#apply(running, rowWith(key), event);
       } catch (error) {
         heldStreams.add(subject);
         return JSON.stringify(messageOf(error));
@@ -113,12 +121,11 @@ export class ProjectionStates {
   }
 
   /** Folds an event into its row, and returns the change. After an exception, the row is as it was. */
-  #apply(view: Projection, row: BatchRow, event: PlainEvent): string {
-    const state = nextState(view, row.state, event);
+  #apply({ view, reducer }: RunningView, row: BatchRow, event: PlainEvent): string {
+    const state = reducer.next(row.state, event, this.arePosted ? checkPostable : undefined);
     if (Object.is(state, row.state)) return UNCHANGED;
     let cells = "null";
     if (state !== null) {
-      freezeState(state, row.state, this.arePosted ? checkPostable : undefined);
       const fields = fieldsOf(state);
       cells = "[";
       for (const column of view.columns) cells += `${cellText(fields[column], column)},`;
@@ -136,20 +143,11 @@ export function fieldsOf(state: unknown): Record<string, unknown> {
 function keyOf(view: Projection, event: PlainEvent): RowId | undefined {
   // A node writes its audit into the log, and no existing reducer expects that.
   if (view.events === "*" && event.type.startsWith("everview.")) return undefined;
-  const key = view["~reducer"].key(event);
+  const key = view["~reducer"].key(event) ?? undefined;
   if (key === undefined || typeof key === "string" || (typeof key === "number" && Number.isFinite(key))) return key;
   // 7n and 7 name the same row.
   if (typeof key === "bigint") return Number.isSafeInteger(Number(key)) ? Number(key) : key;
-  throw new TypeError(`expected a string, a number or undefined from \`key\`, found ${String(key)}`);
-}
-
-function nextState({ "~reducer": { evolve, initial } }: Projection, state: unknown, event: PlainEvent): unknown {
-  const next = evolveFrozen(evolve, state ?? (initial ? initial() : null), event);
-  if (next instanceof Promise) throw new TypeError("`evolve` must not be asynchronous");
-  if (next === undefined && state !== null) {
-    throw new TypeError("expected a state or null from `evolve`, found undefined: list the types it knows in `events`");
-  }
-  return next ?? null;
+  throw new TypeError(`expected a string, a number, null or undefined from \`key\`, found ${String(key)}`);
 }
 
 /** Throws for an object that would reach the page without its methods, or not at all. */

@@ -2,6 +2,7 @@
 
 import { coded } from "../border.js";
 import { type Cell, cellToJson } from "./cell.js";
+import { shareValue } from "./share-value.js";
 
 /** The rows that are missing because they could not be computed. It is not known whether they would match. */
 export interface LeftOut {
@@ -76,22 +77,39 @@ export function edited<Row>(
   return rows.length === before.length && rows.every((row, index) => row === before[index]) ? before : rows;
 }
 
-/** Returns the rows after a change as objects. */
-export function applied<Row>(
-  before: readonly Row[],
-  { columns, rows }: Change,
-  dates: ReadonlySet<string>,
-): readonly Row[] {
+/** A date, or a time of day with it, that has no offset. */
+const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:[T ][\d:.]+)?$/i;
+
+/** Refuses a local time. A condition reads it as UTC, and a `Date` with that meaning shows another day in most zones. */
+function dateOf(text: string, column: string): Date {
+  if (!LOCAL_TIME.test(text)) return new Date(text);
+  const hint = `keep it as a text, or select \`${column} AT TIME ZONE zone\``;
+  throw coded("query-invalid", `expected times with an offset for \`dates\`, found ${text} in \`${column}\`: ${hint}`);
+}
+
+/** Returns a function that makes an object of a row. It throws `query-invalid` for a local time in `dates`. */
+function rowMaker<Row>(columns: readonly string[], dates: ReadonlySet<string>): (row: RowCells) => Row {
   let blank: Record<string, unknown> | undefined;
-  return edited(before, rows, (row) => {
+  return (row) => {
     if (row.state && dates.size === 0) return row.state as Row;
     // A copy has the columns as its own properties, also one named `__proto__`.
     blank ??= Object.fromEntries(columns.map((column) => [column, null]));
     const made: Record<string, unknown> = { ...(row.state ?? blank) };
     if (!row.state) for (let at = 0; at < row.length; at += 1) made[columns[at]] = row[at];
-    for (const name of dates) if (typeof made[name] === "string") made[name] = new Date(made[name]);
+    for (const name of dates) if (typeof made[name] === "string") made[name] = dateOf(made[name], name);
     return made as Row;
-  });
+  };
+}
+
+/** Returns the rows after a change as objects, for one reader. Throws `query-invalid`. */
+export function applied<Row>(before: readonly Row[], change: Change, dates: ReadonlySet<string>): readonly Row[] {
+  return edited(before, change.rows, rowMaker<Row>(change.columns, dates));
+}
+
+/** Does the same for several readers. Only the new rows have to be frozen. */
+export function appliedShared<Row>(before: readonly Row[], change: Change, dates: ReadonlySet<string>): readonly Row[] {
+  const make = rowMaker<Row>(change.columns, dates);
+  return Object.freeze(edited(before, change.rows, (row) => shareValue(make(row))));
 }
 
 /**

@@ -2,6 +2,8 @@
 // The engine decides when each is called and for how long, and checks the pages of events.
 
 import { exactJson } from "../app/exact-json.js";
+import { takeValue } from "../app/take-value.js";
+import { markText } from "../events.js";
 import type { BackendRequest, BackendResponse } from "../messages/backend.js";
 import type { FollowedBackend } from "./backend.js";
 
@@ -66,32 +68,26 @@ export class BackendCaller {
   }
 }
 
-/** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. */
-function pageJson(page: unknown): string | undefined {
+/** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. Throws as `takeValue` does. */
+function pageJson(given: unknown): string | undefined {
+  const { events, hasMore, generation } = Object(given);
+  if (!Array.isArray(events)) return exactJson(given);
+  const page = takeValue({ events, hasMore, generation: textOf(generation) });
+  for (const event of page.events) {
+    if (Object(event) !== event) continue;
+    markText(event);
+    // Event stores have positions and ids as `bigint`s. These are names, and only the rest of an event has integers.
+    for (const name of NAMES) if (typeof event[name] === "bigint") event[name] = String(event[name]);
+  }
   try {
     return JSON.stringify(page);
   } catch {
-    // A replacer is slow, so pages without a `bigint` do without it.
-    const { events, hasMore, generation } = Object(page);
-    if (!Array.isArray(events)) return exactJson(page);
-    const named = { events: events.map(withTextNames), hasMore, generation: textOf(generation) };
-    try {
-      return JSON.stringify(named);
-    } catch {
-      // The engine needs to know this for stored events, which may have such integers as texts.
-      return exactJson({ ...named, "~bigints": true });
-    }
+    // The engine needs to know this for stored events, which may have such integers as texts.
+    return exactJson({ ...page, "~bigints": true });
   }
 }
 
 const textOf = (value: unknown) => (typeof value === "bigint" ? String(value) : value);
-
-/** Event stores have positions and ids as `bigint`s. These are names, and only the rest of an event has integers. */
-function withTextNames(event: unknown): object {
-  const copy = { ...(Object(event).toJSON?.() ?? event) };
-  for (const name of NAMES) copy[name] = textOf(copy[name]);
-  return copy;
-}
 
 /**
  * Replaces each half of a surrogate pair, as encoding in UTF-8 does. A text that was cut within an emoji would otherwise

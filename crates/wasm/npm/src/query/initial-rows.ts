@@ -1,7 +1,8 @@
 // The rows that a query shows before its first result: cached at the last visit, or rendered by a server.
 
 import { coded } from "../border.js";
-import { applied, certainRows, type Summary, summaryOf } from "../messages/change.js";
+import { appliedShared, certainRows, type Summary, summaryOf } from "../messages/change.js";
+import { shareValue } from "../messages/share-value.js";
 import { fromJson, type JsonCell, type Table } from "../messages/table.js";
 
 /** The rows of a live query, with what is known about them. */
@@ -15,7 +16,7 @@ export interface LiveResult<Row> extends Summary {
   readonly error?: Error & { code?: string };
 }
 
-export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
+export const LOADING: LiveResult<never> = shareValue({ rows: [], isLoading: true, isCurrent: false });
 
 /** Returns only the rows of a result. Throws `row-stale`, unless the rows that are loading may still end the doubt. */
 export function rowsOfResult<Row>(result: LiveResult<Row>): readonly Row[] {
@@ -34,27 +35,19 @@ export interface SavedRows extends Summary {
 export class InitialRows {
   readonly position: number;
   readonly table: Table;
-  #ordered = new Map<string, readonly unknown[]>();
   #results = new Map<string, LiveResult<unknown>>();
 
   constructor(saved: SavedRows) {
     this.position = saved.position;
-    this.table = { columns: saved.columns, rows: saved.rows.map(fromJson), ...summaryOf(saved) };
+    this.table = { columns: [...saved.columns], rows: saved.rows.map(fromJson), ...summaryOf(saved) };
   }
 
-  /** Returns the rows as objects, the same ones each time. No page gets this array, so it keeps its order. */
-  ordered<Row>(dates: ReadonlySet<string>): readonly Row[] {
-    const key = JSON.stringify([...dates]);
-    if (!this.#ordered.has(key)) this.#ordered.set(key, applied([], this.table, dates));
-    return this.#ordered.get(key) as readonly Row[];
-  }
-
-  /** Returns these objects as a result, the same one each time. */
+  /** Returns the rows as a result, the same one each time. Throws `query-invalid`. */
   result<Row>(dates: ReadonlySet<string>): LiveResult<Row> {
     const key = JSON.stringify([...dates]);
     if (!this.#results.has(key)) {
-      const rows = [...this.ordered(dates)];
-      this.#results.set(key, { rows, isLoading: false, isCurrent: false, ...summaryOf(this.table) });
+      const rows = appliedShared([], this.table, dates);
+      this.#results.set(key, shareValue({ rows, isLoading: false, isCurrent: false, ...summaryOf(this.table) }));
     }
     return this.#results.get(key) as LiveResult<Row>;
   }

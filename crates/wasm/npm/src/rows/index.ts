@@ -1,5 +1,6 @@
 // `everview/rows`: the live rows of a node, without an engine.
 
+import { takeValue } from "../app/take-value.js";
 import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
 import { Listeners } from "../listeners.js";
@@ -7,6 +8,7 @@ import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
 import type { Watch } from "../messages/change.js";
 import type { Condition } from "../messages/condition.js";
 import type { Connection } from "../messages/news.js";
+import { shareValue } from "../messages/share-value.js";
 import { keyOf } from "../messages/table.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
 import type { RowQuery } from "../query/query.js";
@@ -52,7 +54,7 @@ export class Rows<Types extends AppTypes = any> {
 
   /** The state of the connections: `live` only if all are. Undefined without a query, and before the first update. */
   get connection(): Connection | undefined {
-    return this.#connection;
+    return shareValue(this.#connection);
   }
 
   /** Calls a function when `connection` has changed. Returns a function that ends this. */
@@ -72,7 +74,7 @@ export class Rows<Types extends AppTypes = any> {
   live<Row extends object>(given: RowQuery<Row, Condition> | null | undefined): LiveQuery<Row> {
     if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
     if (!given) return waitingQuery();
-    const { dates = [], ...query } = given;
+    const { dates = [], ...query } = takeValue(given, "query");
     checkView(query);
     const key = keyOf(query);
     const rendered = this.#rendered.get(key);

@@ -1,5 +1,6 @@
 // Gets the rows that a server renders a page with.
 
+import { takeValue } from "../app/take-value.js";
 import { coded } from "../border.js";
 import type { Signal } from "../exports.js";
 import { summaryOf } from "../messages/change.js";
@@ -18,9 +19,10 @@ const TIMEOUT_MS = 5_000;
  */
 export async function fetchRows(
   nodes: Nodes,
-  queries: readonly Asked[],
+  given: readonly Asked[],
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
+  const queries = takeValue(given, "queries");
   queries.map(requireQuery).forEach(checkView);
   const [urls, current] = [nodeUrls(nodes), await currentToken(token)];
   const fetched = async (query: Asked) => {
