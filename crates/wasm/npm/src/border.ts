@@ -1,9 +1,10 @@
-// Checks the arguments of a program before WebAssembly sees them.
+// Checks the arguments of a program, so that a mistake is refused by its name and never ignored.
 //
 // The bindings pass on whatever they get, and WebAssembly trusts the declared types: it would take
 // a number for the address of a text, and a freed object for a live one. `exports.js`, which is
 // generated from the declarations, calls these functions for each argument.
 
+// biome-ignore lint/suspicious/noExplicitAny: it stands for each function of the bindings
 type Call = (this: any, ...values: any[]) => any;
 
 /** An object that WebAssembly holds. */
@@ -21,9 +22,46 @@ export function coded(code: string, message: string, cause?: unknown): Error {
   return Object.assign(new Error(message, { cause }), { code });
 }
 
+/** Returns `typeof`, but tells the values apart that pass for a number or an object by mistake. */
+function kindOf(value: unknown): string {
+  if (typeof value !== "object") return Number.isNaN(value) ? "NaN" : typeof value;
+  // An `instanceof` would miss the objects of another frame.
+  const tag = Object.prototype.toString.call(value).slice(8, -1);
+  if (tag === "Null" || tag === "Array") return tag.toLowerCase();
+  if (/^(Date|Map|Promise|Set|URL)$/.test(tag)) return tag;
+  return "aborted" in (value as object) && "addEventListener" in (value as object) ? "AbortSignal" : "object";
+}
+
 function wrong(value: unknown, type: string, name: string): Error {
-  const found = value === null || Number.isNaN(value) ? value : Array.isArray(value) ? "array" : typeof value;
-  return coded("argument-invalid", `expected ${type} for \`${name}\`, found ${found}`);
+  return coded("argument-invalid", `expected ${type} for \`${name}\`, found ${kindOf(value)}`);
+}
+
+/**
+ * Throws `argument-invalid` unless a value is of one of some kinds, such as `string or function`. A kind is a result
+ * of `kindOf`, a text in quotes, or `any`.
+ */
+export function requireKind(value: unknown, kinds: string, name: string): void {
+  if (kinds.includes(kindOf(value)) || kinds === "any") return;
+  if (typeof value !== "string" || !kinds.includes(`"${value}"`)) throw wrong(value, kinds, name);
+}
+
+/** The kinds of all members of some options. The compiler then demands one for each new option. */
+export type OptionKinds<Options> = Readonly<Record<keyof Options, string>>;
+
+/** Throws `argument-invalid` for an unknown option, and for one of the wrong kind. What is undefined counts as left out. */
+export function requireOptions(options: unknown, kinds: Readonly<Record<string, string>>, name = "options"): void {
+  if (options === undefined) return;
+  requireKind(options, "object", name);
+  for (const [option, value] of Object.entries(options as object)) {
+    if (value === undefined) continue;
+    if (!Object.hasOwn(kinds, option)) {
+      throw coded(
+        "argument-invalid",
+        `expected only ${Object.keys(kinds).join(", ")} in \`${name}\`, found \`${option}\``,
+      );
+    }
+    requireKind(value, kinds[option], option);
+  }
 }
 
 export function takeString(value: unknown, name: string): unknown {
@@ -48,12 +86,12 @@ export function takeList(value: unknown, name: string): unknown {
 }
 
 export function takeNumbers(value: unknown, name: string): unknown {
-  if (!(value instanceof Float64Array)) (takeList(value, name) as unknown[]).forEach((each) => takeNumber(each, name));
+  if (!(value instanceof Float64Array)) for (const each of takeList(value, name) as unknown[]) takeNumber(each, name);
   return value;
 }
 
 /** Returns bytes from any view of them, or from a list of numbers. */
-export function takeBytes(value: any, name: string): unknown {
+export function takeBytes(value: unknown, name: string): unknown {
   if (Array.isArray(value)) return Uint8Array.from(takeNumbers(value, name) as number[]);
   if (!ArrayBuffer.isView(value)) throw wrong(value, "Uint8Array", name);
   const isOther = !("BYTES_PER_ELEMENT" in value) || value.BYTES_PER_ELEMENT !== 1;
@@ -76,7 +114,7 @@ export function guard(holder: object, name: string, guarded: (call: Call) => Cal
 }
 
 /** Returns the class with a constructor that checks its arguments. */
-export function guardClass<Class extends new (...values: any[]) => Held>(
+export function guardClass<Class extends new (...values: never[]) => Held>(
   bound: Class,
   look: (...values: unknown[]) => unknown[],
 ): Class {
@@ -87,6 +125,9 @@ export function guardClass<Class extends new (...values: any[]) => Held>(
     if (this.__wbg_ptr !== 0) free.call(this);
   };
   if (Symbol.dispose) prototype[Symbol.dispose] = prototype.free;
-  const construct = (_: Class, values: unknown[], made: Function) => Reflect.construct(bound, look(...values), made);
-  return (prototype.constructor = new Proxy(bound, { construct }));
+  const construct = (_: Class, values: unknown[], made: NewableFunction) =>
+    Reflect.construct(bound, look(...values), made);
+  const guarded = new Proxy(bound, { construct });
+  prototype.constructor = guarded;
+  return guarded;
 }

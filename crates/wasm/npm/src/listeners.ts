@@ -1,9 +1,12 @@
+import { requireKind } from "./border.js";
+
 /** Functions to call when something has changed. */
 export class Listeners {
   #all = new Set<() => void>();
 
   /** Returns a function that removes the listener. The same function may be added twice. */
   add(listener: () => void): () => void {
+    requireKind(listener, "function", "listener");
     const own = () => listener();
     this.#all.add(own);
     return () => void this.#all.delete(own);

@@ -2,15 +2,13 @@
 
 export { withIssues } from "./app/command-invalid.js";
 export { withOutdated } from "./app/outdated.js";
-export { verdictsOf } from "./app/schema-check.js";
 export { requireKnownNames } from "./app/unknown-names.js";
 export { versionNotices } from "./app/version-ambiguities.js";
-export { tokenOrError } from "./browser/login.js";
 export { hasPlainTime } from "./events.js";
 export { deleteFolder, openFolder } from "./keep/folder.js";
-export { BackendCaller } from "./page/backend-caller.js";
 export { sendChunks } from "./page/input-chunks.js";
 export { openLocalLog, streamOf } from "./page/local-log.js";
+export { takeNews } from "./page/news.js";
 export { postCommand } from "./page/posted-command.js";
 export { connected, serve } from "./port.js";
 export { writeRows } from "./query/row-cache-writer.js";

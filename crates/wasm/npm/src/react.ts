@@ -1,17 +1,17 @@
 import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
-
-import { shapeOf, standingIn } from "./query/changing-query.js";
+import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
+import type { UndoState } from "./messages/offline-state.js";
+import type { OptionalQuery } from "./messages/table.js";
+import { standingIn } from "./query/changing-query.js";
 import { type LiveResult, rowsOfResult } from "./query/initial-rows.js";
 import type { SelectQuery } from "./query/query.js";
-import type { Rows } from "./rows/index.js";
-import { type Shared, shared } from "./shared.js";
-import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
-import type { UndoState } from "./messages/offline-state.js";
+import { Rendering } from "./query/rendering.js";
+import type { Shared } from "./query/shared.js";
+import { CONNECTING, type ConnectionState, connectionOf, requireSource, type Source } from "./query/source.js";
 import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
-import type { OptionalQuery } from "./messages/table.js";
+import type { Rows } from "./rows/index.js";
 import type { Timeline } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** Returns the rows of a `SELECT`. */
 export function useLive<Row extends object = AnyRow>(
@@ -19,7 +19,13 @@ export function useLive<Row extends object = AnyRow>(
   query: SelectQuery<Row> | null | undefined,
 ): readonly Row[];
 /** Returns the rows of a query, and renders again when they have changed. Its errors, and `row-stale`, are thrown during rendering. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
 ): readonly Found<Types, Row, Name, Dates>[];
@@ -34,38 +40,46 @@ export function useLiveQuery<Row extends object = AnyRow>(
   query: SelectQuery<Row> | null | undefined,
 ): LiveResult<Row>;
 /** Returns the rows of a query with `isLoading` and `isCurrent`. Its errors are thrown during rendering. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
 ): LiveResult<Found<Types, Row, Name, Dates>>;
 export function useLiveQuery(source: Source, query: OptionalQuery): LiveResult<unknown> {
-  const { shown, isStandIn } = useShown(source, query);
+  const { shown, isWaiting } = useShown(source, query);
   const result = useSyncExternalStore(shown.subscribe, shown.result, shown.rendered);
-  return useMemo(() => (isStandIn ? standingIn(result) : result), [isStandIn, result]);
+  return useMemo(() => (isWaiting ? standingIn(result) : result), [isWaiting, result]);
 }
 
 /** Returns the live query to show: after a change, the last one until the next has its rows. */
-function useShown(source: Source, query: OptionalQuery): { shown: Shared<unknown>; isStandIn: boolean } {
-  const next = shared(source, query);
-  const shape = shapeOf(query);
-  const committed = useRef({ source, shape, shown: next });
-  const last = committed.current;
-  const mayStandIn = last.shown !== next && last.source === source && last.shape === shape && last.shown.isReady();
-  const isStandIn = useSyncExternalStore(next.subscribe, () => mayStandIn && !next.isReady(), () => false);
-  const shown = isStandIn ? last.shown : next;
+function useShown(source: Source, query: OptionalQuery): { shown: Shared; isWaiting: boolean } {
+  const committed = useRef<Rendering>(undefined);
+  const rendering = new Rendering(source, query, committed.current);
+  const standIn = useSyncExternalStore(rendering.next.subscribe, rendering.standIn, () => undefined);
   useEffect(() => {
-    committed.current = { source, shape, shown };
+    committed.current = rendering.commit(standIn);
   });
-  return { shown, isStandIn };
+  return { shown: standIn ?? rendering.next, isWaiting: standIn !== undefined && !rendering.isRestless };
 }
 
 /** Returns `canUndo` and `canRedo` of a local application. */
 export function useUndo(everview: Everview): UndoState {
-  return useSyncExternalStore(everview.subscribe, () => undoStateOf(everview), () => NO_UNDO);
+  requireSource(everview);
+  return useSyncExternalStore(
+    everview.subscribe,
+    () => undoStateOf(everview),
+    () => NO_UNDO,
+  );
 }
 
 /** Returns the state of the connection, and the number of pending commands. */
 export function useConnection(source: Everview | Rows): ConnectionState {
+  requireSource(source);
   return useSyncExternalStore(
     source.subscribe,
     () => connectionOf(source),
@@ -75,6 +89,7 @@ export function useConnection(source: Everview | Rows): ConnectionState {
 
 /** Returns the position that the rows show, the last one, and whether the rows follow new events. */
 export function useTimeline(everview: Everview): Timeline {
+  requireSource(everview);
   const position = useSyncExternalStore(
     everview.subscribe,
     () => everview.position,

@@ -1,15 +1,15 @@
-import { ChangingQuery } from "./query/changing-query.js";
+import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
-import { type LiveResult, LOADING } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import type { SelectQuery } from "./query/query.js";
-import type { Rows } from "./rows/index.js";
-import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
 import type { UndoState } from "./messages/offline-state.js";
-import { undoStateOf } from "./query/undo-state.js";
 import type { OptionalQuery } from "./messages/table.js";
+import { ChangingQuery } from "./query/changing-query.js";
+import { type LiveResult, LOADING } from "./query/initial-rows.js";
+import type { SelectQuery } from "./query/query.js";
+import { type ConnectionState, connectionOf, requireSource, type Source } from "./query/source.js";
+import { undoStateOf } from "./query/undo-state.js";
+import type { Rows } from "./rows/index.js";
 import { type Timeline, timelineOf } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** A store of Svelte: `$rows` has its value. */
 export interface Readable<Value> {
@@ -24,7 +24,13 @@ export function useLive<Row extends object = AnyRow>(
   query: MaybeReadable<SelectQuery<Row> | null | undefined>,
 ): Readable<readonly Row[]>;
 /** Returns a store with the rows of a query. A query that changes is a store too. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: MaybeReadable<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
@@ -38,7 +44,13 @@ export function useLiveQuery<Row extends object = AnyRow>(
   query: MaybeReadable<SelectQuery<Row> | null | undefined>,
 ): Readable<LiveResult<Row>>;
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: MaybeReadable<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
@@ -48,16 +60,19 @@ export function useLiveQuery(source: Source, query: MaybeReadable<OptionalQuery>
 
 /** Returns a store with `canUndo` and `canRedo` of a local application. */
 export function useUndo(everview: Everview): Readable<UndoState> {
+  requireSource(everview);
   return { subscribe: (run) => told(everview, () => undoStateOf(everview), run) };
 }
 
 /** Returns the state of the connection, and the number of pending commands. */
 export function useConnection(source: Everview | Rows): Readable<ConnectionState> {
+  requireSource(source);
   return { subscribe: (run) => told(source, () => connectionOf(source), run) };
 }
 
 /** Returns a store with the position that the rows show, the last one, and whether the rows follow new events. */
 export function useTimeline(everview: Everview): Readable<Timeline> {
+  requireSource(everview);
   return {
     subscribe(run) {
       const stop = everview.subscribe(() => run(timelineOf(everview)));
@@ -67,7 +82,13 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
   };
 }
 
-function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, read: (live: ChangingQuery) => Value, failed?: Value): Readable<Value> {
+function storeOf<Value>(
+  source: Source,
+  query: MaybeReadable<OptionalQuery>,
+  read: (live: ChangingQuery) => Value,
+  failed?: Value,
+): Readable<Value> {
+  requireSource(source);
   const listeners = new Listeners();
   // The subscribers share one query, so that `get` finds the rows of the others.
   let open: { live: ChangingQuery; unfollow: (() => void) | undefined; stops: Set<() => void> } | undefined;
@@ -75,7 +96,10 @@ function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, rea
     subscribe(run) {
       if (!open) {
         const live = new ChangingQuery(source, () => listeners.call());
-        const unfollow = query && "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
+        const unfollow =
+          query && typeof query === "object" && "subscribe" in query
+            ? query.subscribe((next) => live.set(next))
+            : void live.set(query);
         open = { live, unfollow, stops: new Set() };
       }
       const { live, unfollow, stops } = open;
@@ -93,7 +117,12 @@ function storeOf<Value>(source: Source, query: MaybeReadable<OptionalQuery>, rea
 }
 
 /** Passes a value on now, and whenever it is another one. Returns a function that ends this. */
-function told<Value>(changing: Pick<Source, "subscribe">, read: () => Value, run: (value: Value) => void, failed?: Value): () => void {
+function told<Value>(
+  changing: Pick<Source, "subscribe">,
+  read: () => Value,
+  run: (value: Value) => void,
+  failed?: Value,
+): () => void {
   let value = read();
   const stop = changing.subscribe(() => {
     let next = failed ?? value;
@@ -101,7 +130,9 @@ function told<Value>(changing: Pick<Source, "subscribe">, read: () => Value, run
       next = read();
     } finally {
       // Svelte does not see the error, and would go on showing the last rows.
-      if (next !== value) run((value = next));
+      const hasChanged = next !== value;
+      value = next;
+      if (hasChanged) run(next);
     }
   });
   run(value);

@@ -4,5 +4,5 @@ import type { Everview } from "./client.js";
 export type Timeline = Pick<Everview, "position" | "head" | "isLive">;
 
 export function timelineOf({ position, head, isLive }: Everview): Timeline {
-  return { position, head, isLive };
+  return Object.freeze({ position, head, isLive });
 }

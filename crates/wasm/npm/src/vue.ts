@@ -1,39 +1,57 @@
 import type { MaybeRefOrGetter, ShallowRef } from "vue";
 import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffect } from "vue";
-
-import { ChangingQuery } from "./query/changing-query.js";
+import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
-import { LOADING, type LiveResult, rowsOfResult } from "./query/initial-rows.js";
-import type { SelectQuery } from "./query/query.js";
-import type { Rows } from "./rows/index.js";
-import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
 import type { UndoState } from "./messages/offline-state.js";
-import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
 import type { OptionalQuery } from "./messages/table.js";
+import { ChangingQuery } from "./query/changing-query.js";
+import { type LiveResult, LOADING, rowsOfResult } from "./query/initial-rows.js";
+import type { SelectQuery } from "./query/query.js";
+import { CONNECTING, type ConnectionState, connectionOf, requireSource, type Source } from "./query/source.js";
+import { NO_UNDO, undoStateOf } from "./query/undo-state.js";
+import type { Rows } from "./rows/index.js";
 import { type Timeline, timelineOf } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 // A `SELECT` has no overload of its own: TypeScript widens the names in a getter for the first overload that it tries.
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
-export function useLive(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<readonly unknown[]>> {
-  return refOf(source, query, rowsOfResult);
+export function useLive(
+  source: Source,
+  query: MaybeRefOrGetter<OptionalQuery>,
+): Readonly<ShallowRef<readonly unknown[]>> {
+  return useQueryRef(source, query, rowsOfResult);
 }
 
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<
+  Row extends object = AnyRow,
+  Name extends string = string,
+  Dates extends string = string,
+  Order extends string = string,
+  Types extends AppTypes = Unknown,
+>(
   source: Everview<Types> | Rows<Types>,
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
-export function useLiveQuery(source: Source, query: MaybeRefOrGetter<OptionalQuery>): Readonly<ShallowRef<LiveResult<unknown>>> {
-  return refOf(source, query, (result) => result);
+export function useLiveQuery(
+  source: Source,
+  query: MaybeRefOrGetter<OptionalQuery>,
+): Readonly<ShallowRef<LiveResult<unknown>>> {
+  return useQueryRef(source, query, (result) => result);
 }
 
 /** Returns a ref with `canUndo` and `canRedo` of a local application. */
 export function useUndo(everview: Everview): Readonly<ShallowRef<UndoState>> {
+  requireSource(everview);
   const [state, isHydrating] = [shallowRef(undoStateOf(everview)), useHydrating()];
   onEnd(everview.subscribe(() => (state.value = undoStateOf(everview))));
   return computed(() => (isHydrating.value ? NO_UNDO : state.value));
@@ -41,6 +59,7 @@ export function useUndo(everview: Everview): Readonly<ShallowRef<UndoState>> {
 
 /** Returns the state of the connection, and the number of pending commands. */
 export function useConnection(source: Everview | Rows): Readonly<ShallowRef<ConnectionState>> {
+  requireSource(source);
   const [state, isHydrating] = [shallowRef(connectionOf(source)), useHydrating()];
   onEnd(source.subscribe(() => (state.value = connectionOf(source))));
   return computed(() => (isHydrating.value ? CONNECTING : state.value));
@@ -48,16 +67,18 @@ export function useConnection(source: Everview | Rows): Readonly<ShallowRef<Conn
 
 /** Returns a ref with the position that the rows show, the last one, and whether the rows follow new events. */
 export function useTimeline(everview: Everview): Readonly<ShallowRef<Timeline>> {
+  requireSource(everview);
   const timeline = shallowRef(timelineOf(everview));
   onEnd(everview.subscribe(() => (timeline.value = timelineOf(everview))));
   return timeline;
 }
 
-function refOf<Value>(
+function useQueryRef<Value>(
   source: Source,
   query: MaybeRefOrGetter<OptionalQuery>,
   read: (result: LiveResult<unknown>) => Value,
 ): Readonly<ShallowRef<Value>> {
+  requireSource(source);
   const [value, isHydrating] = [shallowRef(read(LOADING)) as ShallowRef<Value>, useHydrating()];
   const failure = shallowRef<unknown>();
   const take = () => {

@@ -4,7 +4,7 @@ declare const process: { env: { NODE_ENV?: string } };
 const PAUSE = 1_000;
 
 /** Tells the console what is ignored, once. */
-class Warnings {
+export class Warnings {
   #ask: () => Promise<string[]>;
   #told = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -25,7 +25,7 @@ class Warnings {
 
   async #tell(): Promise<void> {
     const news = (await this.#ask().catch(() => [])).filter((text) => !this.#told.has(text));
-    news.forEach((text) => this.#told.add(text));
+    for (const text of news) this.#told.add(text);
     if (news.length > 0) console.warn(`everview: ${news.join("\neverview: ")}`);
   }
 }

@@ -21,6 +21,8 @@ export interface SendCall {
   submitted: Submitted;
   login: Promise<string | undefined>;
   signal: AbortSignal | undefined;
+  /** True if it waits on the page for an earlier write. */
+  isHeld: boolean;
   /** Makes the call throw `aborted`. */
   abort(): void;
 }
@@ -28,7 +30,7 @@ export interface SendCall {
 interface TrackedCommand extends SendCall {
   servers: string[] | undefined;
   isKept: boolean;
-  /** True until the engine lists it, if it was sent before that had loaded. */
+  /** True until the engine lists it, if it could not go there at once. */
   isEarly: boolean;
   isWithdrawn?: boolean;
 }
@@ -73,7 +75,12 @@ export class CommandHandover {
 
   /** Tracks a command until the engine has settled it, and returns the result. */
   async track<Result>(sending: SendCall, result: Promise<Result>): Promise<Result> {
-    const entry: TrackedCommand = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
+    const entry: TrackedCommand = {
+      ...sending,
+      servers: this.#servers,
+      isKept: false,
+      isEarly: !this.isLoaded || sending.isHeld,
+    };
     this.#entries.add(entry);
     if (entry.isEarly) {
       this.#write([entry]);

@@ -8,14 +8,19 @@ interface Wait<Result> {
   problem(): string | undefined;
 }
 
+/** Returns the error of a wait that was aborted. `problem` says why it has taken so long. */
+export function abortedError(signal: AbortSignal | undefined, problem: string | undefined): Error {
+  const error = coded("aborted", `the wait was aborted${problem ? `: ${problem}` : ""}`, signal?.reason);
+  return Object.assign(error, { name: signal?.reason?.name ?? "AbortError" });
+}
+
 /** Runs a wait until it ends or a signal aborts it. */
 export function abortable<Result>(signal: AbortSignal | undefined, wait: Wait<Result>): Promise<Result> {
   let abort: () => void;
   return new Promise<Result>((resolve, reject) => {
     abort = () => {
-      const problem = wait.problem();
-      const error = coded("aborted", `the wait was aborted${problem ? `: ${problem}` : ""}`, signal?.reason);
-      const end = () => reject(Object.assign(error, { name: signal?.reason?.name ?? "AbortError" }));
+      const error = abortedError(signal, wait.problem());
+      const end = () => reject(error);
       // The rows are without the command before anybody is told.
       wait.abort().then(end, end);
     };

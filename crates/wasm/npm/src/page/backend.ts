@@ -1,11 +1,10 @@
 // The types of a program's own backend, and the checks of `follow` for it.
 
-import { coded } from "../border.js";
+import { coded, type OptionKinds, requireKind, requireOptions } from "../border.js";
 import type { EventInput } from "../events.js";
 import type { Signal } from "../exports.js";
 import type { BackendRequest, BackendResponse, BackendSettings, SentCommand } from "../messages/backend.js";
 import type { BackendCaller } from "./backend-caller.js";
-import type { FollowOptions } from "./options.js";
 
 /** A place in the backend's order of events. Everview only stores it and passes it back. */
 export type BackendCursor = string | number;
@@ -57,7 +56,17 @@ export interface BackendOptions {
   pollMs?: number | undefined;
 }
 
+export const BACKEND_OPTIONS: OptionKinds<BackendOptions> = { signal: "AbortSignal or null", pollMs: "number" };
+
 type AnyBackend = Backend<BackendCursor>;
+
+const BACKEND_MEMBERS: OptionKinds<AnyBackend> = {
+  name: "string",
+  pollMs: "number",
+  pull: "function",
+  push: "function",
+  listen: "function",
+};
 
 export type FollowTarget = string | URL | readonly (string | URL)[] | AnyBackend;
 
@@ -69,7 +78,14 @@ export function isBackend(target: unknown): target is AnyBackend {
 /** Returns the whole URLs of a target. Stored records have these, so a backend gets one from its name. */
 export function addressOf(target: FollowTarget): string | string[] {
   if (isBackend(target)) return `backend:${encodeURIComponent(target.name)}`;
-  const whole = (url: string | URL) => new URL(url, globalThis.location?.href).href;
+  const whole = (url: string | URL) => {
+    requireKind(url, "string or URL", "url");
+    try {
+      return new URL(url, globalThis.location?.href).href;
+    } catch (cause) {
+      throw coded("argument-invalid", `expected a URL for \`url\`, found ${url}`, cause);
+    }
+  };
   return Array.isArray(target) ? target.map(whole) : whole(target as string | URL);
 }
 
@@ -84,11 +100,11 @@ export class FollowedBackend {
   constructor(
     id: number,
     backend: AnyBackend,
-    options: BackendOptions & FollowOptions,
+    options: BackendOptions,
     respond: (response: BackendResponse) => Promise<void>,
   ) {
     const { pollMs = backend.pollMs } = options;
-    check(backend, { ...options, pollMs });
+    check(backend, pollMs);
     this.settings = { id, name: backend.name, pollMs };
     this.backend = backend;
     this.respond = respond;
@@ -111,21 +127,13 @@ export class FollowedBackend {
   }
 }
 
-function check(backend: AnyBackend, { pollMs, token, start }: BackendOptions & FollowOptions): void {
-  const invalid = (expected: string, name: string, found: unknown) =>
-    coded("argument-invalid", `expected ${expected} for the \`${name}\` of a backend, found ${found}`);
-  const { name } = backend;
-  if (typeof name !== "string" || !name) throw invalid("a string", "name", name === "" ? "an empty one" : typeof name);
-  for (const method of ["pull", "push", "listen"] as const) {
-    const found = typeof backend[method];
-    if (found !== "function" && (method === "pull" || found !== "undefined"))
-      throw invalid("a function", method, found);
-  }
+function check(backend: AnyBackend, pollMs: number | undefined): void {
+  const { name, pull, push, listen } = backend;
+  // An instance of a class has members of its own, and inherits the others.
+  requireOptions(backend.constructor === Object ? backend : { push, listen }, BACKEND_MEMBERS, "backend");
+  requireKind(name, "string", "name");
+  requireKind(pull, "function", "pull");
+  if (!name) throw coded("argument-invalid", "expected a `name` for the backend, found an empty one");
   if (pollMs !== undefined && !(typeof pollMs === "number" && pollMs >= 1))
-    throw invalid("a number from 1", "pollMs", `the ${typeof pollMs} ${pollMs}`);
-  if (token !== undefined || start === "snapshot")
-    throw coded(
-      "argument-invalid",
-      "expected no `token` or `start` with a backend: its own functions make the requests",
-    );
+    throw coded("argument-invalid", `expected a number from 1 for \`pollMs\`, found the ${typeof pollMs} ${pollMs}`);
 }

@@ -4,10 +4,10 @@ import { decidersOf } from "../app/deciders.js";
 import { derivedOnes, inPlaceRefusal, withVersions } from "../app/versions.js";
 import type { App } from "../app.js";
 import { coded } from "../border.js";
-import type { OpenOptions } from "../client.js";
 import { type Definitions, definitionsOf, type Upcasters } from "../definitions.js";
 import type { ContextDecider } from "../exports.js";
 import type { PageWorker } from "../platform.js";
+import type { OpenOptions } from "./options.js";
 
 export interface EnginePlan {
   definitions: Definitions;
@@ -17,7 +17,7 @@ export interface EnginePlan {
 
 /** Returns the plan for the options of `open`. Functions cannot be passed to a worker: it has to import them. */
 export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePlan {
-  if (app !== undefined && (typeof app !== "object" || !app || (given.views ?? given.upcasters ?? given.deciders))) {
+  if (app && (given.views ?? given.upcasters ?? given.deciders)) {
     throw coded(
       "argument-invalid",
       "expected either the result of `defineApp` for `app`, or `views`, `upcasters` and `deciders`",

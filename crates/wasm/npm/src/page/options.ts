@@ -1,9 +1,12 @@
 // The options of the calls of an `Everview`.
 
 import type { App } from "../app.js";
+import { type OptionKinds, requireOptions } from "../border.js";
 import type { Token } from "../browser/login.js";
 import type { Upcasters, Views } from "../definitions.js";
 import type { Decider, Signal } from "../exports.js";
+import type { SentCommand } from "../messages/backend.js";
+import type { AddOptions } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
@@ -40,11 +43,35 @@ export interface OpenOptions {
   rows?: readonly SavedRows[] | undefined;
 }
 
+export const OPEN_OPTIONS: OptionKinds<OpenOptions> = {
+  app: "object",
+  views: "string or object",
+  upcasters: "object",
+  deciders: "array",
+  worker: "boolean or object",
+  keep: "string or object",
+  local: "boolean",
+  rows: "array",
+};
+
+/** Returns a copy of the option `keep`, which is read for as long as a client lives. */
+export function takeKeep(keep: Keep): Keep {
+  if (typeof keep !== "object") return keep;
+  requireOptions(keep, { user: "string", folder: "string" }, "keep");
+  return { user: keep.user, folder: keep.folder };
+}
+
 export interface FollowOptions {
   token?: Token | undefined;
   signal?: Signal | undefined;
   start?: "first" | "snapshot" | undefined;
 }
+
+export const FOLLOW_OPTIONS: OptionKinds<FollowOptions> = {
+  token: "string or function or null",
+  signal: "AbortSignal or null",
+  start: '"first" or "snapshot"',
+};
 
 export interface SendOptions<EventType extends string = string> {
   /** The events that the command will presumably cause. They show until those of the server arrive. */
@@ -59,6 +86,28 @@ export interface SendOptions<EventType extends string = string> {
   /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
   signal?: Signal | undefined;
 }
+
+export type PostOptions = SendOptions & { post?: (command: SentCommand) => Promise<unknown> };
+
+export const SEND_OPTIONS: OptionKinds<PostOptions> = {
+  expect: "object or array",
+  key: "string",
+  onQueued: "function",
+  signal: "AbortSignal or null",
+  post: "function",
+};
+
+export const EXPECTED_EVENT: OptionKinds<Expected> = { type: "string", stream: "string", data: "any" };
+
+/** The engine checks their values. */
+export const ADD_OPTIONS: OptionKinds<AddOptions> = {
+  name: "string",
+  format: "string",
+  mapping: "object",
+  timeFormat: "string",
+  decimalMark: "string",
+  skipRefused: "boolean",
+};
 
 export interface ForgetOptions {
   /** True to also delete the commands that no server has confirmed. Ask the user first. */

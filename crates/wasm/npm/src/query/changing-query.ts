@@ -5,6 +5,7 @@ import type { LiveRows } from "../live.js";
 import { textOf } from "../messages/condition.js";
 import type { Asked, OptionalQuery } from "../messages/table.js";
 import { type LiveResult, LOADING, rowsOfResult } from "./initial-rows.js";
+import { requireQuery } from "./query.js";
 import { liveOf, type Source } from "./source.js";
 
 /** The values that `sql` puts into a text, and lists of them. */
@@ -38,13 +39,17 @@ export function shapeOf(query: OptionalQuery): string {
 
 /** Returns the result of a query that still shows the rows of the last one. */
 export function standingIn<Row>(last: LiveResult<Row>): LiveResult<Row> {
-  return { ...last, isLoading: true, isCurrent: false };
+  return Object.freeze({ ...last, isLoading: true, isCurrent: false });
 }
 
 export class ChangingQuery {
   #source: Source;
   #changed: () => void;
   #shape: string | undefined;
+  /** The query as JSON. */
+  #text: string | undefined;
+  /** The reason for which the query could not be opened. */
+  #refusal: unknown;
   #next: LiveRows<unknown> | undefined;
   #last: LiveRows<unknown> | undefined;
   #standIn: { last: LiveResult<unknown>; shown: LiveResult<unknown> } | undefined;
@@ -57,7 +62,7 @@ export class ChangingQuery {
 
   /** Throws the error of the query, and `row-stale`. */
   get rows(): readonly unknown[] {
-    if (this.#last) return rowsOfResult(this.#result());
+    if (this.#last || this.#refusal) return rowsOfResult(this.#result());
     return this.#next?.certainRows ?? LOADING.rows;
   }
 
@@ -66,12 +71,14 @@ export class ChangingQuery {
     try {
       return this.#result();
     } catch (error) {
-      if (error !== this.#failed.error) this.#failed = { ...LOADING, isLoading: false, error: error as Error };
+      if (error !== this.#failed.error)
+        this.#failed = Object.freeze({ ...LOADING, isLoading: false, error: error as Error });
       return this.#failed;
     }
   }
 
   #result(): LiveResult<unknown> {
+    if (this.#refusal) throw this.#refusal;
     if (!this.#last) return this.#next?.result ?? LOADING;
     const { result } = this.#last;
     if (result !== this.#standIn?.last) this.#standIn = { last: result, shown: standingIn(result) };
@@ -82,7 +89,22 @@ export class ChangingQuery {
     return this.#next?.rendered ?? LOADING;
   }
 
-  set(query: OptionalQuery): void {
+  /** A wrong argument becomes the error of the result, since an exception would stop the framework's other updates. */
+  set(given: OptionalQuery): void {
+    try {
+      const query = given ? requireQuery(given) : null;
+      const text = JSON.stringify(query);
+      // A parent makes a new object at each rendering, and may render whenever this is loading.
+      if (text !== this.#text) this.#open(query);
+      this.#text = text;
+      this.#refusal = undefined;
+    } catch (error) {
+      this.#refusal = error;
+    }
+    this.#changed();
+  }
+
+  #open(query: OptionalQuery): void {
     const next = liveOf(this.#source, query);
     const shape = shapeOf(query);
     const candidate = this.#last ?? this.#next;
@@ -95,7 +117,6 @@ export class ChangingQuery {
       if (this.#next?.isReady) this.#closeLast();
       this.#changed();
     });
-    this.#changed();
   }
 
   close(): void {

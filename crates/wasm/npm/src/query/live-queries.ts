@@ -8,7 +8,7 @@ import { type Asked, keyOf, type Table } from "../messages/table.js";
 import type { InitialRows } from "./initial-rows.js";
 import type { RowCache } from "./row-cache.js";
 
-type EngineState = Pick<
+export type EngineState = Pick<
   News,
   | "position"
   | "head"
@@ -19,7 +19,18 @@ type EngineState = Pick<
   | "hasOldViews"
   | "lacksLatest"
   | "outdatedViews"
+  | "laterViews"
 >;
+
+/** The state before an engine has told any. */
+export const NO_EVENTS: EngineState = {
+  position: 0,
+  head: 0,
+  confirmed: 0,
+  reloads: 0,
+  serverPosition: undefined,
+  connection: undefined,
+};
 
 interface OpenQuery {
   asked: Asked;
@@ -42,14 +53,7 @@ export class LiveQueries {
   #hasFailed = false;
   #server = "";
   #follows = 0;
-  #state: EngineState = {
-    position: 0,
-    head: 0,
-    confirmed: 0,
-    reloads: 0,
-    serverPosition: undefined,
-    connection: undefined,
-  };
+  #state = NO_EVENTS;
   /** A page that is hidden may never run again. */
   #leave = () => this.#cache?.flush();
 

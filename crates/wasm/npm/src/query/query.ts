@@ -1,6 +1,7 @@
 // The queries of a page.
 
-import { coded } from "../border.js";
+import { takeValue } from "../app/take-value.js";
+import { type OptionKinds, requireKind, requireOptions } from "../border.js";
 import type { Cell } from "../exports.js";
 import type { Summary } from "../messages/change.js";
 import type { Condition } from "../messages/condition.js";
@@ -41,8 +42,22 @@ export interface RowPage<Row = Record<string, Cell>> extends Summary {
   count: number;
 }
 
-/** Throws `argument-invalid` if a call that reads once has no query. */
+const QUERY_MEMBERS: OptionKinds<SelectQuery> = {
+  view: "string",
+  sql: "string or object",
+  where: "string or object or null",
+  orderBy: "string or null",
+  offset: "number or null",
+  limit: "number or null",
+  count: "boolean",
+  dates: "array",
+};
+
+/** Returns a copy of a query, or throws `argument-invalid`. Only `live` and the hooks wait for one that is missing. */
 export function requireQuery<Query>(query: Query): Query {
-  if (query) return query;
-  throw coded("argument-invalid", `expected a query, found ${query}: only \`live\` and the hooks wait for one`);
+  requireOptions(query ?? null, QUERY_MEMBERS, "query");
+  const { view, sql, dates } = query as SelectQuery;
+  if (sql === undefined) requireKind(view, "string", "view");
+  for (const column of dates ?? []) requireKind(column, "string", "dates");
+  return takeValue(query, "query");
 }

@@ -1,12 +1,15 @@
 // The part that `Everview` and `Rows` have in common, as the hooks use it.
 
+import { requireKind } from "../border.js";
 import type { LiveQuery, LiveRows } from "../live.js";
 import type { Connection } from "../messages/news.js";
+import { shareValue } from "../messages/share-value.js";
 import type { OptionalQuery } from "../messages/table.js";
 
 export interface Source {
   readonly connection: Connection | undefined;
   readonly pending?: readonly unknown[];
+  readonly position?: number;
   subscribe(listener: () => void): () => void;
   live(query: never): LiveQuery<unknown>;
 }
@@ -29,7 +32,12 @@ export interface ConnectionState {
 }
 
 /** The state that a server renders. */
-export const CONNECTING: ConnectionState = { status: "connecting", problem: undefined, node: undefined, pending: 0 };
+export const CONNECTING: ConnectionState = Object.freeze({
+  status: "connecting",
+  problem: undefined,
+  node: undefined,
+  pending: 0,
+});
 
 const states = new WeakMap<Source, ConnectionState>();
 
@@ -48,8 +56,14 @@ export function connectionOf(source: Source): ConnectionState {
     pending: source.pending?.length ?? 0,
   };
   if (JSON.stringify(before) === JSON.stringify(now)) return before;
-  states.set(source, now);
+  states.set(source, shareValue(now));
   return now;
+}
+
+/** Throws `argument-invalid` unless the first argument of a hook is a client. A missing `await` gives a promise. */
+export function requireSource(source: Pick<Source, "subscribe">): void {
+  requireKind(source, "object", "db");
+  requireKind(source.subscribe, "function", "db.subscribe");
 }
 
 export function liveOf<Row>(source: Source, query: OptionalQuery): LiveRows<Row> {
