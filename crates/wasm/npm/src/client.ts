@@ -148,6 +148,11 @@ export class Everview<Types extends AppTypes = any> {
     return shareValue(this.#client.state.keeping.storage);
   }
 
+  /** True if it was opened with `local`. */
+  get isLocal(): boolean {
+    return this.#client.isLocal;
+  }
+
   /** True if the local log has a step for `undo`. */
   get canUndo(): boolean {
     return this.#client.state.keeping.canUndo ?? false;

@@ -23,6 +23,7 @@ import { WriteQueue } from "./write-queue.js";
 
 export class ClientParts {
   readonly app: App | undefined;
+  readonly isLocal: boolean;
   readonly link: EngineLink = new EngineLink(() => this.state.told.connection?.problem);
   readonly writes = new WriteQueue();
   readonly handover = new CommandHandover(() => this.state.listeners.call());
@@ -41,6 +42,7 @@ export class ClientParts {
     const rendered = rows && initialRowsOf(rows);
     if (keep !== undefined) noteOpening(keep);
     this.app = app;
+    this.isLocal = local;
     this.#isLocal = local;
     if (keep && !local) this.store = new PageStore(keep, definitions.text ?? "", link, handover);
     const hasViews = definitions.text !== undefined || definitions.projectors.length > 0;

@@ -8,6 +8,7 @@ import type { OptionalQuery } from "../messages/table.js";
 
 export interface Source {
   readonly connection: Connection | undefined;
+  readonly isLocal?: boolean;
   readonly pending?: readonly unknown[];
   readonly position?: number;
   subscribe(listener: () => void): () => void;
@@ -16,7 +17,10 @@ export interface Source {
 
 /** The state of a connection, as `useConnection` returns it. */
 export interface ConnectionState {
-  /** `connecting` until there is a connection or a problem. `stale` means that the server has been silent for too long. */
+  /**
+   * `connecting` until there is a connection or a problem. `stale` means that the server has been silent for too long.
+   * A local app has nothing to wait for, and is `live`.
+   */
   readonly status: Connection["status"] | "connecting";
   /** The cause of a wait, or what else is wrong. */
   readonly problem: string | undefined;
@@ -43,7 +47,8 @@ const states = new WeakMap<Source, ConnectionState>();
 
 /** Returns the same object until something has changed. */
 export function connectionOf(source: Source): ConnectionState {
-  const { status = "connecting", problem, node, progress, past, outdated } = source.connection ?? {};
+  const unconnected = source.isLocal ? "live" : "connecting";
+  const { status = unconnected, problem, node, progress, past, outdated } = source.connection ?? {};
   const before = states.get(source) ?? CONNECTING;
   const isFirst = before.status === "connecting" && status === "reconnecting" && problem === undefined;
   const now: ConnectionState = {

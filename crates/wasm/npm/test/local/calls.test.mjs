@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { inPackage } from "../ledger.mjs";
 import { until } from "../network.mjs";
 import { Folder, projection } from "./folder.mjs";
 import { app, exported, rowsOf } from "./names.mjs";
@@ -10,6 +11,15 @@ import { app, exported, rowsOf } from "./names.mjs";
 const add = (db, n, options) => db.send("Add", "a", { all: [n].flat() }, options);
 const sum = async (db) => (await db.query({ view: "sums" }))[0]?.n;
 const bytes = (text) => new TextEncoder().encode(text);
+
+test("a local app is live for its connection hook, and never connecting", async (context) => {
+  const { useConnection } = await inPackage("svelte.js");
+  const db = await new Folder(context).open();
+  const statuses = new Set();
+  context.after(useConnection(db).subscribe(({ status }) => statuses.add(status)));
+  await add(db, 1);
+  assert.deepEqual([...statuses], ["live"]);
+});
 
 test("undo and redo move whole steps, and a new step ends redo", async (context) => {
   const db = await new Folder(context).open({ keep: undefined });
