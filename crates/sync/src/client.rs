@@ -20,7 +20,7 @@
 //! # Invariants
 //!
 //! - **There is one client.** [`Client`] decides every request, backoff and timeout. Its drivers,
-//!   `crates/wasm/src/live.js` and `crates/driver`, make the requests and read a monotonic clock.
+//!   the package's `follow` and `crates/driver`, make the requests and read a monotonic clock.
 //!   Only `everview/rows` does without it, since that module has no WebAssembly; the node sorts its
 //!   rows and formats its numbers.
 //! - **One command or batch is in flight at a time.** So commands keep their order, at the price of

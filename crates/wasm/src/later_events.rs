@@ -1,4 +1,4 @@
-//! The engine's side of `npm/src/releases/`, which finds the events of later releases. Programs have no access to it.
+//! The engine's side of `npm/src/engine/releases/`, which finds the events of later releases. Programs have no access to it.
 
 #![expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
 

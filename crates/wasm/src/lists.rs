@@ -12,7 +12,7 @@ use crate::error::Code;
 use crate::reading::refused;
 use crate::values::out_untyped;
 
-/// `Change` of `npm/src/query/change.ts`.
+/// `Change` of `npm/src/messages/change.ts`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Change<'a> {

@@ -7,7 +7,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// The name of the column. The package's `query/change.ts` has it too.
+/// The name of the column. The package's `messages/change.ts` has it too.
 #[doc(hidden)]
 pub const STATE_INDEX: &str = "(state index)";
 

@@ -1,8 +1,8 @@
 // Decides what the engine of an `Everview` gets, and where it runs.
 
 import { decidersOf } from "../app/deciders.js";
+import { functionNames } from "../app/imported-functions.js";
 import { derivedOnes, inPlaceRefusal, withVersions } from "../app/versions.js";
-import type { App } from "../app.js";
 import { coded } from "../border.js";
 import { type Definitions, definitionsOf, type Upcasters } from "../definitions.js";
 import type { ContextDecider } from "../exports.js";
@@ -47,22 +47,4 @@ export function upcastersOf(upcasters: Upcasters | undefined): Upcasters | undef
     if (refusal) throw coded("definitions-invalid", refusal);
   }
   return withVersions(upcasters);
-}
-
-/** Returns the definitions with the functions that the worker has imported, and its deciders. */
-export function withImported(definitions: Definitions, app: App | undefined): [Definitions, readonly ContextDecider[]] {
-  const names = app ? functionNames(app) : "no application";
-  if (!app || names !== definitions.imported) {
-    const hint = 'its file must call `serve(app)` of "everview/worker"';
-    throw coded(
-      "argument-invalid",
-      `expected a worker with ${definitions.imported}, found one with ${names || "no function"}: ${hint}`,
-    );
-  }
-  return [{ ...definitions, projectors: definitionsOf(app.views).projectors }, decidersOf(app)];
-}
-
-function functionNames({ views, deciders = [] }: App): string {
-  const commands = deciders.flatMap((decider) => Object.keys(decider?.decide ?? {}));
-  return [...definitionsOf(views).projectors.map(([name]) => name), ...commands].join(", ");
 }
