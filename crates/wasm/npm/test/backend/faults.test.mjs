@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 
 import { until } from "../network.mjs";
 import { Bank, follow, never, newKeep } from "./bank.mjs";
@@ -197,6 +198,37 @@ describe("a faulty backend", { concurrency: true }, () => {
     bank.log.push(last);
     await until(() => live.isCurrent);
     assert.deepEqual([shown, db.reloads], [[3], 0]);
+  });
+
+  test("a backend that grows as fast as it is pulled leaves the rows moving, and not current", async (context) => {
+    const bank = new Bank([1, 1]);
+    const { db, live, shown, balance, deposit } = await follow(context, bank);
+    bank.aroundPull = async (run) => {
+      await pause(10);
+      while (bank.log.length < Number(bank.pulls.at(-1)) + 5) bank.append(1);
+      return run();
+    };
+    bank.announce();
+    await until(() => shown.length > 2);
+    await deposit(1_000_000);
+    assert.deepEqual([db.connection.status, live.isCurrent], ["stale", false]);
+
+    bank.aroundPull = (run) => run();
+    await until(() => live.isCurrent);
+    assert.deepEqual([balance(), shown], [999_999 + bank.log.length, shown.toSorted((one, other) => one - other)]);
+  });
+
+  test("a command for a dead backend is repeated with backoff", async (context) => {
+    const bank = new Bank();
+    const { deposit } = await follow(context, bank);
+    const mend = bank.fail();
+    const start = performance.now();
+    const sent = deposit(1);
+    await until(() => bank.pushes.length > 5);
+    // The five backoffs begin at 125 ms or more, and double.
+    assert.ok(performance.now() - start > 3_800);
+    mend();
+    await sent;
   });
 
   test("a `listen` that rejects is aborted and started again", async (context) => {

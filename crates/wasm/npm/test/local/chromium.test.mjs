@@ -5,16 +5,18 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, describe, test } from "node:test";
 
+import { runBackendTabs } from "../backend/oracle.mjs";
 import { openBrowser } from "../starter/browser.mjs";
-import { checkLog, runWriters, SEEDS } from "./oracle.mjs";
+import { checkRecords, runLocalTabs } from "./oracle.mjs";
+import { SEEDS } from "./remote-tab.mjs";
 
-const WORKER = 'import { serve } from "/serve.js"; import { app } from "/names.mjs"; serve(app);';
+const WORKER = 'import { serve } from "/serve.js"; import { app } from "/tab.mjs"; serve(app);';
 
 const files = createServer(async ({ url }, response) => {
   if (url === "/") return response.writeHead(200, { "content-type": "text/html" }).end("<!doctype html>");
-  const folder = url === "/names.mjs" ? import.meta.dirname : join(process.env.CONSUMER, "node_modules/everview");
+  const folder = url.endsWith(".mjs") ? import.meta.dirname : join(process.env.CONSUMER, "node_modules/everview");
   const file = url === "/names-worker.js" ? WORKER : await readFile(join(folder, url)).catch(() => undefined);
   response.writeHead(file ? 200 : 404, { "content-type": "text/javascript" }).end(file);
 }).listen(0, "127.0.0.1");
@@ -39,57 +41,66 @@ async function visit(context) {
   return page;
 }
 
-function tabWriter(device, isInWorker) {
-  let page;
-  let isKilled;
-  const open = async (isInWorker) => {
-    // Chromium notices a changed quota only after a while, so a single write has to be refused here.
-    const { add } = IDBObjectStore.prototype;
-    IDBObjectStore.prototype.add = function (...values) {
-      if (globalThis.isFull) throw new DOMException("", "QuotaExceededError");
-      return add.apply(this, values);
-    };
-    const worker = isInWorker && new Worker("/names-worker.js", { type: "module" });
-    globalThis.db = await Everview.open({ app, keep: "notes", local: true, worker });
+/** Runs in a page. */
+async function openTab({ isInWorker, hasBackend }) {
+  const { Everview } = await import("/everview.js");
+  const { app, serveTab } = await import("/tab.mjs");
+  let isFull = false;
+  // Chromium notices a changed quota only after a while, so a single write has to be refused here.
+  const { add } = IDBObjectStore.prototype;
+  IDBObjectStore.prototype.add = function (...values) {
+    if (isFull) throw new DOMException("", "QuotaExceededError");
+    return add.apply(this, values);
   };
-  const performInPage = (call) => {
-    globalThis.isFull = call.isFull;
-    return perform(db, call);
-  };
-  return {
-    async start() {
-      isKilled = false;
-      page = await device.newPage();
-      await page.goto(site);
-      await page.evaluate(loadModules);
-      await page.evaluate(open, isInWorker);
-    },
-    perform: (call) =>
-      page.evaluate(performInPage, call).catch((error) => (isKilled ? "unknown" : Promise.reject(error))),
-    kill() {
-      isKilled = true;
-      return page.close();
-    },
-    state: () => page.evaluate(async () => ({ file: await exported(db), rows: await rowsOf(db) })),
-  };
+  const worker = isInWorker && new Worker("/names-worker.js", { type: "module" });
+  const db = await Everview.open({ app, keep: "notes", local: !hasBackend, worker });
+  const device = { report: (news) => report(JSON.stringify(news)), die() {}, setFull: (is) => (isFull = is) };
+  const receive = serveTab(db, { hasBackend }, device);
+  return (json) => receive(JSON.parse(json));
 }
 
+const pageLauncher = (device, options) => (receive) => {
+  let isKilled = false;
+  const page = device.newPage();
+  const opened = page.then(async (page) => {
+    await page.exposeFunction("report", (json) => receive(JSON.parse(json)));
+    await page.goto(site);
+    return page.evaluateHandle(openTab, options);
+  });
+  const deliver = (json) => opened.then((tab) => tab.evaluate((take, json) => take(json), json));
+  return {
+    post: (message) => deliver(JSON.stringify(message)).catch((error) => isKilled || Promise.reject(error)),
+    kill() {
+      isKilled = true;
+      return page.then((page) => page.close());
+    },
+    ended: Promise.all([opened, page.then((page) => once(page, "close"))]),
+  };
+};
+
 for (const seed of SEEDS) {
-  test(`two tabs record each resolved step once, while they are closed and lack room: seed ${seed}`, async (context) => {
-    const page = await visit(context);
-    const writers = [tabWriter(page.context(), false), tabWriter(page.context(), true)];
+  describe(`seed ${seed}`, { concurrency: true }, () => {
+    const launchersOf = (page, hasBackend) =>
+      [false, true].map((isInWorker) => pageLauncher(page.context(), { isInWorker, hasBackend }));
 
-    const calls = await runWriters(writers, { seed, lives: 1 + seed, callsPerLife: 50 });
+    test(`two tabs share a local log, while they are closed and lack room: seed ${seed}`, async (context) => {
+      const page = await visit(context);
 
-    const texts = await page.evaluate(async () => {
-      const range = IDBKeyRange.bound("log.", "log.~");
-      const key = await inDatabase((records) => records.get("key"));
-      const names = await inDatabase((records) => records.getAllKeys(range));
-      const values = await inDatabase((records) => records.getAll(range));
-      return Promise.all(names.map((name, at) => decrypt(key, name, values[at])));
+      const file = await runLocalTabs(context, launchersOf(page, false), { seed, rounds: 16, killEvery: 4 });
+
+      const texts = await page.evaluate(async () => {
+        const range = IDBKeyRange.bound("log.", "log.~");
+        const key = await inDatabase((records) => records.get("key"));
+        const names = await inDatabase((records) => records.getAllKeys(range));
+        const values = await inDatabase((records) => records.getAll(range));
+        return Promise.all(names.map((name, at) => decrypt(key, name, values[at])));
+      });
+      checkRecords(texts, file);
     });
-    await checkLog(calls, texts, await Promise.all(writers.map((writer) => writer.state())));
-    context.diagnostic(`${calls.length} calls, ${texts.length} records`);
+
+    test(`two tabs send each command to a faulty backend once, while they are closed: seed ${seed}`, async (context) => {
+      await runBackendTabs(context, launchersOf(await visit(context), true), { seed, kills: 2 });
+    });
   });
 }
 
@@ -132,7 +143,8 @@ test("the log of the default worker", async (context) => {
 
   await context.test("takes no step after the browser has removed it, but can be exported", async () => {
     await devtools.send("Storage.clearDataForOrigin", { origin: site, storageTypes: "indexeddb" });
-    assert.equal(await page.evaluate(() => perform(db, { kind: "add", id: "b" })), "storage-failed");
+    const add = () => db.add({ type: "Added", subject: "b", data: { n: 5 } }).catch(({ code }) => code);
+    assert.equal(await page.evaluate(add), "storage-failed");
     assert.match(await page.evaluate(() => exported(db)), /^.*"n":1}}\n.*"n":100}}\n$/);
   });
 });

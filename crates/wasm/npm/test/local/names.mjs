@@ -1,4 +1,4 @@
-// An application in which each name can be taken once, and its random user. Processes, pages and workers import it.
+// An application in which each name can be taken once. Processes, pages and workers import it.
 
 export const app = {
   views: {
@@ -26,21 +26,6 @@ export function randomOf(seed) {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((state / 2 ** 32) * bound);
   };
-}
-
-/** Makes a call, and resolves to `recorded`, `unchanged` or the code of its error. `id` is the stream of its events. */
-export function perform(db, { kind, id, name }) {
-  const calls = {
-    take: () => db.send("Take", id, { name }),
-    send: () => db.send("Add", id, { all: [1, 2] }),
-    add: () => db.add({ type: "Added", subject: id, data: { n: 5 } }),
-    undo: () => db.undo(),
-    redo: () => db.redo(),
-  };
-  return calls[kind]().then(
-    (result) => (result ? "recorded" : "unchanged"),
-    (error) => error.code,
-  );
 }
 
 export const exported = async (db) => new Response(await db.export()).text();

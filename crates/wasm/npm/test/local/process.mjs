@@ -1,11 +1,17 @@
-// A process that makes the calls which its parent sends.
+// A tab of the seeded tests as a process, which keeps its data in a folder.
+
+import { writeSync } from "node:fs";
 
 import { disk, Everview } from "./folder.mjs";
-import { app, exported, perform, rowsOf } from "./names.mjs";
+import { app, serveTab } from "./tab.mjs";
 
-const db = await Everview.open({ app, keep: JSON.parse(process.argv[2]), local: true });
-process.on("message", async ({ call }) => {
-  disk.isFull = call?.isFull;
-  process.send(call ? await perform(db, call) : { file: await exported(db), rows: await rowsOf(db) });
-});
-process.send("open");
+const { keep, hasBackend } = JSON.parse(process.argv[2]);
+const db = await Everview.open({ app, keep, local: !hasBackend });
+const device = {
+  // A buffered report would be lost in a kill.
+  report: (news) => writeSync(1, `${JSON.stringify(news)}\n`),
+  die: () => process.kill(process.pid, "SIGKILL"),
+  setFull: (isFull) => Object.assign(disk, { isFull }),
+};
+process.on("message", serveTab(db, { hasBackend }, device));
+process.on("disconnect", () => process.exit());

@@ -1,47 +1,44 @@
+// The seeded tests with processes as tabs, which SIGKILL ends.
+
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
+import { createInterface } from "node:readline";
+import { describe, test } from "node:test";
 
+import { runBackendTabs } from "../backend/oracle.mjs";
 import { Folder } from "./folder.mjs";
-import { decrypt, exported, rowsOf } from "./names.mjs";
-import { checkLog, runWriters, SEEDS } from "./oracle.mjs";
+import { decrypt } from "./names.mjs";
+import { checkRecords, runLocalTabs } from "./oracle.mjs";
+import { SEEDS } from "./remote-tab.mjs";
 
-function processWriter(keep) {
-  let child;
-  let ended;
-  const response = () => Promise.race([once(child, "message").then(([message]) => message), ended]);
+const processLauncher = (options) => (receive) => {
+  const stdio = ["ignore", "pipe", "inherit", "ipc"];
+  const child = fork(new URL("process.mjs", import.meta.url), [JSON.stringify(options)], { stdio });
+  createInterface(child.stdout).on("line", (line) => receive(JSON.parse(line)));
   return {
-    start() {
-      child = fork(new URL("process.mjs", import.meta.url), [JSON.stringify(keep)]);
-      ended = once(child, "exit").then(([code]) =>
-        code === null ? "unknown" : Promise.reject(new Error("it failed")),
-      );
-      return response();
-    },
-    perform(call) {
-      // A killed process takes no message, which `ended` reports.
-      child.send({ call }, () => {});
-      return response();
-    },
-    kill: () => child.kill("SIGKILL") && ended,
+    // A killed process takes no message, which `ended` reports.
+    post: (message) => child.send(message, () => {}),
+    kill: () => child.kill("SIGKILL"),
+    ended: once(child, "close").then(([code]) => code === null || Promise.reject(new Error("a tab has failed"))),
   };
-}
+};
 
 for (const seed of SEEDS) {
-  test(`two processes record each resolved step once, through kills and full disks: seed ${seed}`, async (context) => {
-    const writers = [];
-    context.after(() => Promise.all(writers.map((writer) => writer.kill())));
-    const folder = new Folder(context);
-    writers.push(processWriter(folder.keep), processWriter(folder.keep));
+  describe(`seed ${seed}`, { concurrency: true }, () => {
+    test(`processes share a local log, through kills and full disks: seed ${seed}`, async (context) => {
+      const folder = new Folder(context);
+      const launchers = Array(2 + (seed % 2)).fill(processLauncher({ keep: folder.keep }));
 
-    const calls = await runWriters(writers, { seed, lives: 2 + seed, callsPerLife: 80 });
+      const file = await runLocalTabs(context, launchers, { seed, rounds: 24, killEvery: 3 });
 
-    const key = await crypto.subtle.importKey("raw", readFileSync(folder.path("key")), "AES-GCM", false, ["decrypt"]);
-    const texts = await Promise.all(folder.files().map(([name, bytes]) => decrypt(key, name, bytes)));
-    const states = await Promise.all(writers.map((writer) => writer.perform()));
-    const later = await folder.open();
-    await checkLog(calls, texts, [...states, { rows: await rowsOf(later), file: await exported(later) }]);
-    context.diagnostic(`${calls.length} calls, ${texts.length} records`);
+      const key = await crypto.subtle.importKey("raw", readFileSync(folder.path("key")), "AES-GCM", false, ["decrypt"]);
+      checkRecords(await Promise.all(folder.files().map(([name, bytes]) => decrypt(key, name, bytes))), file);
+    });
+
+    test(`processes send each command to a faulty backend once, through kills: seed ${seed}`, async (context) => {
+      const [one, other] = [0, 1].map(() => processLauncher({ keep: new Folder(context).keep, hasBackend: true }));
+      await runBackendTabs(context, [one, seed % 2 ? other : one], { seed, kills: 4 });
+    });
   });
 }
