@@ -28,8 +28,8 @@ const REOPEN_MS = 1_000;
 /** Makes the requests of a transaction, and returns the promise of their results. */
 type Task<Value> = (records: IDBObjectStore) => Promise<Value>;
 
-/** Chromium has long records in files of their own, which a disk cleaner may delete. */
-const isContentLost = (error: Error) => error?.name === "NotReadableError";
+/** Chromium has long records in files of their own. For one that is cut short, its error has only this message. */
+const isContentLost = (error: Error) => error?.name === "NotReadableError" || /read large/.test(error?.message);
 
 const isNameTaken = (error: Error) => error?.name === "ConstraintError";
 
@@ -62,7 +62,7 @@ export async function deleteDatabase(name: string): Promise<void> {
   await withTimeout(result(indexedDB.deleteDatabase(`everview-${name}`)));
 }
 
-function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: Task<Value>): Promise<Value> {
+async function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: Task<Value>): Promise<Value> {
   const transaction = database.transaction(RECORDS, mode, { durability: "strict" });
   let value: Promise<Value>;
   try {
@@ -76,7 +76,11 @@ function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: T
     transaction.oncomplete = resolve;
     transaction.onabort = () => reject(transaction.error);
   });
-  return Promise.all([value, end]).then(() => value);
+  const [, ending] = await Promise.allSettled([value, end]);
+  if (ending.status === "fulfilled") return value;
+  // After these causes, the requests may have errors that say nothing.
+  if (!isFull(ending.reason) && !isNameTaken(ending.reason)) await value;
+  throw ending.reason;
 }
 
 /** Returns true if two keys are equal. Scripts cannot read them. */
@@ -228,9 +232,10 @@ export async function openDatabase(name: string, end: (error: Error) => void): P
       const missing = kept.length > 0 ? missingIn(await names(prefix)) : [];
       if (missing.length > 0) return missing;
       return within("readwrite", (records) => {
+        const found = listNames(records, prefix);
         deleteOthers(records, prefix, [...kept].sort());
         for (const [one, bytes] of wanted) if (bytes) records.put(bytes, one);
-        return listNames(records, prefix);
+        return found;
       }).then(missingIn);
     },
     update: (all) =>
