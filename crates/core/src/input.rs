@@ -188,7 +188,8 @@ impl Reader {
     }
 
     /// Puts a text before the numbers that records get as ids, if the mapping has no id. With a text of its
-    /// own, no record repeats one of another input with the same name.
+    /// own, no record repeats one of another input with the same name. The text and the name then identify the
+    /// input, so a record is refused if the log has another one with its number.
     #[must_use]
     pub fn with_id_prefix(self, prefix: &str) -> Self {
         let lacks_ids = self.mapping.paths()[EnvelopeRole::Id as usize].is_none();

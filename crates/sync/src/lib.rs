@@ -4,6 +4,7 @@
 //!   views from one text.
 //! - [`wire`] has the messages of a node, and copies its log into an engine.
 //! - [`client`] adds the handshake, timeouts, backoff and the queue of commands.
+//! - [`local_log`] is the log of an application without a node, in records that several tabs share.
 //! - [`devtools`] has the messages between a running page and the dashboard that inspects it.
 //! - `javascript`, a feature, has the arguments and results of the npm package.
 //!
@@ -21,6 +22,7 @@ pub mod devtools;
 mod event_line;
 #[cfg(feature = "javascript")]
 pub mod javascript;
+pub mod local_log;
 pub mod wire;
 
 #[doc(hidden)]

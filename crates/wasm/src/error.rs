@@ -44,6 +44,8 @@ pub(crate) enum Code {
     StorageFailed,
     /// Stored events are damaged or foreign, or the log refuses one of them.
     StoredRefused,
+    /// A file and a local log each have their own events in a stream.
+    StreamsDiverged,
     /// There is no subscription with this number.
     SubscriptionUnknown,
     /// The view has outgrown its budget.
@@ -73,6 +75,7 @@ impl Code {
             Self::SnapshotRefused => "snapshot-refused",
             Self::StorageFailed => "storage-failed",
             Self::StoredRefused => "stored-refused",
+            Self::StreamsDiverged => "streams-diverged",
             Self::SubscriptionUnknown => "subscription-unknown",
             Self::ViewFailed => "view-failed",
             Self::ViewUnknown => "view-unknown",

@@ -48,12 +48,12 @@ pub use follower::Follower;
 pub use later_events::{event_samples, later_versions, names_type, set_later_events, stream_at};
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
 pub use live::{forget_user, note_posted, predicted_rejections, rule_exceptions, show_posted};
-pub use local_log::{draft_command, draft_input, event_lines};
+pub use local_log::{LocalSteps, event_lines};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use noticed::{app_notices, quarantine_notices};
 pub use projector::Definition;
-pub use reader::{Reader, end_input, plain_reader, read_part, set_id_prefix};
+pub use reader::{Reader, end_input, hold_part, plain_reader, read_part, set_id_prefix};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 thread_local! {

@@ -1,20 +1,17 @@
-//! Drafts the records of a local log, which `keep/local-log.ts` stores. Programs have no access to this.
-//!
-//! A draft is the NDJSON that a command or an input would add after the confirmed events. It leaves
-//! the log as it was: the tab that writes a record reads it back as every other tab does.
+//! The local log of `everview-sync`, whose records `keep/local-log.ts` stores. Programs have no access to this.
 
-use everview_core::command::Outbox;
-use everview_core::{self as core, DispatchError, Position};
-use everview_sync::client::Predictions;
-use everview_sync::event_line;
+#![expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays and texts over")]
+
+use everview_core::DispatchError;
 use everview_sync::javascript::{Command, Outcome, moment};
+use everview_sync::local_log::{self, Author, DraftError, LocalLog};
 use js_sys::{Array, Reflect};
+use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
-use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::argument;
 use crate::commands::undecided;
-use crate::engine::{Engine, exact, place};
+use crate::engine::{Engine, number, place};
 use crate::error::{Code, with_code};
 use crate::reader::{IntakeMark, Reader};
 use crate::values::out;
@@ -24,118 +21,183 @@ use crate::values::out;
 /// @internal
 #[wasm_bindgen(js_name = eventLines)]
 pub fn event_lines(engine: &Engine, after: f64, last: f64) -> Vec<u8> {
-    lines(&engine.inner, place(after), place(last)).into_bytes()
+    local_log::event_lines(&engine.inner, place(after), place(last)).into_bytes()
 }
 
-/// Decides a command. Returns the lines of its events, their number, and its outcome. Without a
-/// decider, its events are the `expected` ones.
+/// The steps of a local log. Its members are those of `everview_sync::local_log::LocalLog`.
 ///
 /// @internal
-#[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
-#[wasm_bindgen(js_name = draftCommand, unchecked_return_type = "[string, number, Outcome]")]
-pub fn draft_command(
-    engine: &mut Engine,
-    command: &JsValue,
-    expected: Option<String>,
-    now: f64,
-    #[wasm_bindgen(unchecked_param_type = "readonly string[]")] critical_views: Vec<String>,
-) -> Result<Array, JsValue> {
-    let command = argument::read(command, Command::from_json)?;
-    engine.follow();
-    let (inner, commands) = engine.parts();
-    let after = commands.outbox.position();
-    inner.rewind(after);
-    let bus = &mut commands.bus;
-    let mut outcome = Outbox::new(inner).dispatch(inner, bus, moment(now), &command);
-    if let (Err(DispatchError::NoDecider { .. }), Some(events)) = (&outcome, expected) {
-        let command = Predictions::expecting(bus, command, events);
-        outcome = Outbox::new(inner).dispatch(inner, bus, moment(now), &command);
+#[wasm_bindgen]
+#[derive(Debug)]
+pub struct LocalSteps {
+    log: LocalLog,
+    critical_views: Vec<String>,
+}
+
+#[expect(missing_docs, reason = "`LocalLog` describes them")]
+#[wasm_bindgen]
+impl LocalSteps {
+    #[wasm_bindgen(constructor)]
+    pub fn new(release: Option<u32>, critical_views: Vec<String>) -> Result<LocalSteps, JsValue> {
+        let log = LocalLog::new(release).map_err(with_code(Code::MappingInvalid))?;
+        Ok(Self { log, critical_views })
     }
-    let draft = draft_after(inner, after);
-    let checked = check_views(inner, after, &critical_views);
-    // This shows the predicted events again.
-    engine.take(|_| ())?;
-    let outcome = outcome.map_err(|error| match error {
-        DispatchError::InvalidCommand { .. } => undecided(error),
-        DispatchError::NoDecider { .. } => Code::CommandUnknown.error(error),
-        DispatchError::KeyReused { .. } => Code::KeyReused.error(error),
-        _ => Code::CommandUndecided.error(error),
-    })?;
-    let draft = checked.and(draft)?;
-    draft.push(&out(&Outcome::from(outcome))?.js_value());
-    Ok(draft)
-}
 
-/// Reads the chunks of a whole input. Returns the lines of its new events, their number, and what it has added.
-///
-/// @internal
-#[wasm_bindgen(js_name = draftInput, unchecked_return_type = "[string, number, unknown]")]
-pub fn draft_input(
-    engine: &mut Engine,
-    reader: &mut Reader,
-    chunks: &Array,
-) -> Result<Array, JsValue> {
-    engine.follow();
-    engine.take(|engine| {
-        let after = engine.head();
+    #[wasm_bindgen(getter)]
+    pub fn last(&self) -> u32 {
+        self.log.last()
+    }
+
+    #[wasm_bindgen(getter)]
+    pub fn damage(&self) -> Option<String> {
+        self.log.damage().map(|damage| damage.to_string())
+    }
+
+    #[wasm_bindgen(getter, js_name = canUndo)]
+    pub fn can_undo(&self) -> bool {
+        self.log.can_undo()
+    }
+
+    #[wasm_bindgen(getter, js_name = nextRedo)]
+    pub fn next_redo(&self) -> Option<u32> {
+        self.log.next_redo()
+    }
+
+    #[wasm_bindgen(getter, js_name = storedDrafts)]
+    pub fn stored_drafts(&self) -> u32 {
+        self.log.stored_drafts()
+    }
+
+    #[wasm_bindgen(getter, js_name = hasHistory)]
+    pub fn has_history(&self) -> bool {
+        self.log.has_uncertain_authors()
+    }
+
+    #[wasm_bindgen(getter, js_name = laterAfter)]
+    pub fn later_after(&self) -> Option<f64> {
+        self.log.later_after().map(number)
+    }
+
+    #[wasm_bindgen(getter)]
+    pub fn edition(&self) -> u32 {
+        self.log.edition()
+    }
+
+    #[wasm_bindgen(js_name = authorAt, unchecked_return_type = "'known' | 'later' | 'uncertain'")]
+    pub fn author_at(&self, position: f64) -> JsValue {
+        JsValue::from_str(match self.log.author_at(place(position)) {
+            Author::Known => "known",
+            Author::Later => "later",
+            Author::Uncertain => "uncertain",
+        })
+    }
+
+    /// Takes the record as bytes, since a string would get three times its length in the module.
+    pub fn apply(
+        &mut self,
+        engine: &mut Engine,
+        number: u32,
+        record: Option<Vec<u8>>,
+    ) -> Result<(), JsValue> {
+        let text = record.as_deref().and_then(|bytes| str::from_utf8(bytes).ok());
+        engine.load(text.map_or(0, str::len), |engine| self.log.apply(engine, number, text))?;
+        engine.end_load();
+        Ok(())
+    }
+
+    #[wasm_bindgen(js_name = noteMissing)]
+    pub fn note_missing(&mut self, number: u32) {
+        self.log.note_missing(number);
+    }
+
+    #[wasm_bindgen(js_name = beginBatch)]
+    pub fn begin_batch(&mut self, engine: &mut Engine, id: &str) -> Result<(), JsValue> {
+        self.log.begin_batch(engine.engine(), id).map_err(|damage| refused(damage.into()))
+    }
+
+    #[wasm_bindgen(js_name = endBatch)]
+    pub fn end_batch(&self, engine: &mut Engine) -> Result<(), JsValue> {
+        engine.ask(|engine| self.log.end_batch(engine))
+    }
+
+    #[wasm_bindgen(js_name = draftCommand, unchecked_return_type = "[string | undefined, Outcome]")]
+    pub fn draft_command(
+        &mut self,
+        engine: &mut Engine,
+        command: &JsValue,
+        expected: Option<String>,
+        now: f64,
+    ) -> Result<Array, JsValue> {
+        let command = (argument::read(command, Command::from_json)?, expected);
+        let critical: Vec<&str> = self.critical_views.iter().map(String::as_str).collect();
+        let (engine, commands) = engine.parts();
+        let draft =
+            self.log.draft_command(engine, &mut commands.bus, command, moment(now), &critical);
+        let (record, outcome) = draft.map_err(refused)?;
+        Ok(Array::of2(&record.into(), &out(&Outcome::from(outcome))?.js_value()))
+    }
+
+    /// Ends the input that `holdPart` has given to a reader. Returns its record, and what it adds.
+    #[wasm_bindgen(js_name = draftInput, unchecked_return_type = "[string | undefined, unknown]")]
+    pub fn draft_input(
+        &mut self,
+        engine: &mut Engine,
+        reader: &mut Reader,
+    ) -> Result<Array, JsValue> {
+        let engine = &mut engine.inner;
         let before = IntakeMark::of(engine);
-        for chunk in chunks.iter() {
-            reader.in_slices(chunk.unchecked_ref(), &mut |reader, slice| {
-                engine.receive(reader, slice);
-                Ok(())
-            })?;
-        }
-        if let Some(reader) = reader.begin(&[])? {
-            engine.finish(reader);
-        }
-        let draft = draft_after(engine, after);
-        engine.rewind(after);
-        let draft = draft?;
-        draft.push(&before.added_since(engine)?);
-        Ok(draft)
-    })?
-}
-
-/// Returns the lines after a position and their number. A record stays for ever, so this makes sure
-/// that they can be read back: a decider's event may be too large for that.
-fn draft_after(engine: &core::Engine, after: Position) -> Result<Array, JsValue> {
-    let lines = lines(engine, after, engine.head());
-    let count = engine.head().get() - after.get();
-    let mut copy = core::Engine::default();
-    let mapping = core::Mapping::cloud_events();
-    let mut reader = core::Reader::new(core::Format::Ndjson, &mapping, "/input", copy.limits())
-        .map_err(with_code(Code::MappingInvalid))?;
-    copy.receive(&mut reader, lines.as_bytes());
-    copy.finish(&mut reader);
-    if copy.head().get() != count {
-        let reason = copy.intake().refusals.first().map(|refusal| format!(": {}", refusal.reason));
-        let reason = reason.unwrap_or_default();
-        return Err(Code::ArgumentInvalid.error(format!("an event cannot be stored{reason}")));
+        let record = reader.whole_input().map_or(Ok(None), |it| self.log.draft_input(engine, it));
+        let added = before.added_since(engine)?;
+        Ok(Array::of2(&record.map_err(refused)?.into(), &added))
     }
-    Ok(Array::of2(&lines.into(), &exact(count).into()))
+
+    #[wasm_bindgen(js_name = draftUndo)]
+    pub fn draft_undo(&mut self) -> Option<String> {
+        self.log.draft_undo()
+    }
+
+    #[wasm_bindgen(js_name = draftRedo)]
+    pub fn draft_redo(&mut self, step: Option<String>) -> Result<Option<String>, JsValue> {
+        self.log.draft_redo(step.as_deref()).map_err(refused)
+    }
+
+    #[wasm_bindgen(js_name = cacheHead)]
+    pub fn cache_head(&self) -> Option<String> {
+        self.log.cache_head()
+    }
+
+    #[wasm_bindgen(js_name = takeRewound)]
+    pub fn take_rewound(&mut self) -> Option<f64> {
+        self.log.take_rewound().map(number)
+    }
+
+    pub fn restore(&mut self, head: &str) -> bool {
+        self.log.restore(head)
+    }
 }
 
-/// Removes the events after a position. Returns an error if a view could not take them.
-fn check_views(
-    engine: &mut core::Engine,
-    after: Position,
-    critical: &[String],
-) -> Result<(), JsValue> {
-    let critical: Vec<&str> = critical.iter().map(String::as_str).collect();
-    let playhead = engine.position().min(after);
-    engine.seek(engine.head());
-    let checked = engine.check_appended(after, &critical);
-    engine.rewind(after);
-    engine.seek(playhead);
-    let Some(breakage) = checked.map_err(with_code(Code::CommandUndecided))? else { return Ok(()) };
-    let view = JsValue::from(&breakage.view);
-    let error = Code::CommandBreaksView.error(DispatchError::from(breakage));
+fn refused(error: DraftError) -> JsValue {
+    let code = match error {
+        DraftError::Dispatch(invalid @ DispatchError::InvalidCommand { .. }) => {
+            return undecided(invalid);
+        }
+        DraftError::Dispatch(DispatchError::NoDecider { .. }) => Code::CommandUnknown,
+        DraftError::Dispatch(DispatchError::KeyReused { .. }) => Code::KeyReused,
+        DraftError::Dispatch(DispatchError::BreaksView { .. }) => Code::CommandBreaksView,
+        DraftError::Dispatch(_) => Code::CommandUndecided,
+        DraftError::Unstorable { .. } => Code::ArgumentInvalid,
+        DraftError::Diverged { .. } => Code::StreamsDiverged,
+        DraftError::Damaged(_) => Code::StorageFailed,
+    };
+    let thrown = code.error(&error);
+    let (name, detail) = match &error {
+        DraftError::Dispatch(DispatchError::BreaksView { view, .. }) => ("view", view.into()),
+        DraftError::Diverged { streams } => {
+            ("streams", streams.iter().map(JsValue::from).collect::<Array>().into())
+        }
+        _ => return thrown,
+    };
     // Setting a property of a fresh object cannot fail.
-    let _ = Reflect::set(&error, &"view".into(), &view);
-    Err(error)
-}
-
-fn lines(engine: &core::Engine, after: Position, last: Position) -> String {
-    let events = engine.log().after(after).take_while(|event| event.position <= last);
-    events.map(|event| event_line(&event)).collect()
+    let _ = Reflect::set(&thrown, &name.into(), &detail);
+    thrown
 }

@@ -1,10 +1,11 @@
 //! Inputs that arrive in chunks.
 //!
-//! The module never gives memory back, so a long part of an input is copied into it in slices. `readPart`,
-//! `endInput` and `plainReader` are for `host/input-reader.ts`, through which an `Everview` reads all inputs.
+//! The module never gives memory back, so a long part of an input is copied into it in slices. `readPart`, `holdPart`,
+//! `endInput` and `plainReader` are for `engine/input-reader.ts`, through which an `Everview` reads all inputs.
 
 use everview_core as core;
 use everview_sync::javascript::{InputForm, ReadOptions};
+use everview_sync::local_log::{Input, InputKind, UNNAMED_INPUT};
 use js_sys::Uint8Array;
 use serde::Serialize;
 use tsify::Ts;
@@ -46,10 +47,12 @@ pub struct Reader {
     begun: Option<core::Reader>,
     /// What its engine had read before this input.
     before: Option<IntakeMark>,
+    /// The input of a local log, which gets it only after its end.
+    held: Option<Box<Input>>,
 }
 
 /// The counts of an engine's intake at some time.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct IntakeMark {
     accepted: u64,
     duplicates: u64,
@@ -136,6 +139,32 @@ pub fn read_part(
     Ok(before.refused == engine.inner.intake().refused)
 }
 
+/// Holds a part of an input for a local log. If records of a file were refused, returns its result so far.
+///
+/// @internal
+#[wasm_bindgen(js_name = holdPart)]
+pub fn hold_part(
+    reader: &mut Reader,
+    bytes: &Uint8Array,
+    is_file: bool,
+) -> Result<JsValue, JsValue> {
+    let kind = match (is_file, &reader.options.mapping) {
+        (false, _) => InputKind::Program,
+        (true, Some(_)) => InputKind::Rows,
+        (true, None) => InputKind::Events,
+    };
+    let mut held = reader.held.take();
+    reader.in_slices(bytes, &mut |reader, slice| {
+        held.get_or_insert_with(|| Input::new(kind).into()).read(reader, slice);
+        Ok(())
+    })?;
+    reader.held = held;
+    match reader.held.as_mut().and_then(|held| held.file_mut()) {
+        Some(file) if !file.intake().refusals.is_empty() => IntakeMark::default().added_since(file),
+        _ => Ok(JsValue::UNDEFINED),
+    }
+}
+
 /// Ends an input, and returns what it has added.
 ///
 /// @internal
@@ -156,6 +185,15 @@ impl Reader {
             self.begun = Some(self.core_reader(chunk)?);
         }
         Ok(self.begun.as_mut())
+    }
+
+    /// Ends the input that is held, and returns it unless it is empty.
+    pub(crate) fn whole_input(&mut self) -> Option<&Input> {
+        let held = self.held.as_deref_mut()?;
+        if let Some(mut reader) = self.begun.take() {
+            held.finish(&mut reader);
+        }
+        Some(held)
     }
 
     /// Passes bytes on in slices. One is longer only if that may decide how the input's dates are written.
@@ -193,7 +231,7 @@ impl Reader {
         let format = self.options.format.map_or_else(|| core::Format::detect(start), Into::into);
         let mapping = self.options.mapping.clone();
         let mapping = mapping.map_or_else(core::Mapping::cloud_events, Into::into);
-        let name = self.options.name.as_deref().unwrap_or("/input");
+        let name = self.options.name.as_deref().unwrap_or(UNNAMED_INPUT);
         let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
             .map_err(with_code(Code::MappingInvalid))?;
         let reader =

@@ -140,6 +140,10 @@ impl Framer {
         self.carry.is_empty() && !self.skipping
     }
 
+    pub(super) const fn is_skipping(&self) -> bool {
+        self.skipping
+    }
+
     /// Passes over whole records that were taken without a search for their ends.
     #[inline]
     pub(super) const fn skip_lines(&mut self, lines: u64, bytes: usize) {

@@ -31,6 +31,12 @@ impl Reader {
         self.framer.is_between_records()
     }
 
+    /// Returns true within a record that was refused for its length. The reader holds none of it.
+    #[doc(hidden)]
+    pub const fn is_skipping(&self) -> bool {
+        self.framer.is_skipping()
+    }
+
     /// Counts whole lines as read, each as one record.
     pub(crate) const fn skip_lines(&mut self, lines: u64, bytes: usize) {
         self.records += lines;

@@ -129,6 +129,7 @@ impl Engine {
         RecordSink {
             epoch: self.log.epoch(),
             prefix: reader.id_prefix.clone().unwrap_or_else(|| self.log.prefix(kind)),
+            is_identified: reader.id_prefix.is_some(),
             log: &mut self.log,
             intake: &mut self.intake,
             notices: &mut self.notices,
@@ -155,6 +156,8 @@ pub(super) struct RecordSink<'a> {
     epoch: Epoch,
     /// The prefix of ids that are numbers of records.
     prefix: Arc<str>,
+    /// True if the prefix and the input's name belong to one file alone.
+    is_identified: bool,
     /// The maximum number of refusals, gaps and notices to keep.
     kept: usize,
 }
@@ -188,7 +191,9 @@ impl RecordSink<'_> {
         let is_standard = |(role, name): (EnvelopeRole, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
         // Records without a source get the name of their input, and mostly their numbers as ids. An export
         // writes them as CloudEvents, but their ids still identify nothing in another log.
-        if standard.into_iter().all(is_standard) && *record.source != *input {
+        let is_cloud_event = standard.into_iter().all(is_standard) && *record.source != *input;
+        // This is another file under a known name, whose equal rows would pass for repeats.
+        if is_cloud_event || self.is_identified {
             let error =
                 AppendError::OtherEvent { source_name: record.source.to_string(), id, position };
             return self.refuse(place, RefuseReason::Append(error), record.raw.as_bytes());

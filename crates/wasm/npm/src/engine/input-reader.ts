@@ -6,7 +6,7 @@ import { newId } from "../events.js";
 import { Reader } from "../exports.js";
 import type { AddOptions, InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
-import { draftInput, endInput, plainReader, readPart, setIdPrefix } from "./bindings.js";
+import { endInput, holdPart, type LocalSteps, plainReader, readPart, setIdPrefix } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 let encoder: TextEncoder | undefined;
@@ -20,24 +20,26 @@ export function bytesOf(part: InputPart): Uint8Array {
 export class InputReader {
   /** True if the program wants the readable records even if others are refused. */
   readonly skipsRefused: boolean;
+  /** True once it has held bytes. The events of a program arrive as text. */
+  isFile = false;
   #engine: HostedEngine;
   #reader: Reader;
-  /** True if its records may lack ids, and no name tells it from another input. */
-  #isAnonymous: boolean;
+  /** True if its name tells its rows from those of other files. */
+  #isNamed: boolean;
 
-  constructor(engine: HostedEngine, form: InputForm) {
+  /** The events of a `local` log may meet those of another device. */
+  constructor(engine: HostedEngine, form: InputForm, log?: "local") {
     this.#engine = engine;
     const { skipRefused, ...options }: AddOptions = (form !== "plain" && form) || {};
+    const { mapping, name } = options;
     this.skipsRefused = skipRefused === true;
-    this.#reader = form === "plain" ? (plainReader() as Reader) : new Reader(options);
-    this.#isAnonymous = Boolean(options.mapping) && !options.name;
+    this.#reader = form === "plain" ? plainReader() : new Reader(options);
+    this.#isNamed = Boolean(mapping && name && !mapping.id);
+    // Rows without ids get their numbers, so equal ones in the same line of two files would count as duplicates.
+    // A name is their source, unless they have their own.
+    if (this.#isNamed) setIdPrefix(this.#reader, mapping?.source ? `${name}#` : "");
     // Plain numbers take less time and memory, and in an empty log they repeat nothing.
-    if (this.#isAnonymous && engine.head > 0) this.#makeIdsUnique();
-  }
-
-  /** Records without ids get their numbers, so equal ones in the same line of two files would count as duplicates. */
-  #makeIdsUnique(): void {
-    setIdPrefix(this.#reader, `${newId()}#`);
+    else if (mapping && (log || engine.head > 0)) setIdPrefix(this.#reader, `${newId()}#`);
   }
 
   /** Returns true if no record was refused so far. */
@@ -68,20 +70,22 @@ export class InputReader {
         `nothing was added: set \`mapping\`, \`timeFormat\` or \`decimalMark\` (${guess})`,
       );
     const record = first ? `line ${first.line} is refused: ${first.reason}: ${first.excerpt}` : "a record is refused";
-    const message = `nothing was added, since ${record}`;
-    throw first?.code === "id-taken" ? coded("id-taken", message) : coded("event-invalid", message);
+    if (first?.code !== "id-taken") throw coded("event-invalid", `nothing was added, since ${record}`);
+    const cause = this.#isNamed ? "another file had this `name`, and " : "";
+    throw coded("id-taken", `nothing was added, since ${cause}${record}`);
   }
 
-  /** Returns the events that a whole input would add, as lines. The log stays as it is. Throws as `requireWhole` does. */
-  draft(parts: readonly InputPart[]): [lines: string, count: number, added: Added] {
-    try {
-      // An export may meet the records of another log.
-      if (this.#isAnonymous) this.#makeIdsUnique();
-      const draft = draftInput<Added>(this.#engine, this.#reader, parts.map(bytesOf));
-      this.requireWhole(draft[2]);
-      return draft;
-    } finally {
-      this.free();
-    }
+  /** Holds a part for `draft`. Throws as `requireWhole` does at the first unreadable record, since a stream may never end. */
+  hold(part: InputPart): void {
+    this.isFile ||= typeof part !== "string";
+    const soFar = holdPart(this.#reader, bytesOf(part), this.isFile) as Added | undefined;
+    if (soFar) this.requireWhole(soFar);
+  }
+
+  /** Returns the record of the parts that it holds, and what that adds. Throws as `requireWhole` does. */
+  draft(steps: LocalSteps): [record: string | undefined, added: Added] {
+    const draft = steps.draftInput(this.#engine, this.#reader) as [string | undefined, Added];
+    this.requireWhole(draft[1]);
+    return draft;
   }
 }

@@ -1,19 +1,15 @@
 // The backend of an application without a server: a log on the device, in which commands are final.
 //
-// Each `send`, `add`, `undo` and `redo` is one numbered, immutable record. A tab pulls the records of the others, drafts
-// its own after the last one, and creates it under the next number. If another tab was faster, it starts over. So all
-// tabs agree without a lock, and a decider has always seen every earlier event.
+// `everview_sync::local_log` has its logic, and describes how tabs share it. This side takes the calls in order, and
+// stores their records. Nothing shows before it is stored.
 //
-// The engine's confirmed events come only from records that are stored. Until then, a command shows as a prediction.
-//
-// It shares predictions and the event cache with other backends, but not their follower and outbox. Those store and
-// retry commands, and reload a log that differs. Here a failed write must throw, and no other copy exists.
+// It shares the event cache with other backends, but not their follower and outbox. Those store and retry commands,
+// and reload a log that differs. Here a failed write must throw, and no other copy exists.
 
 import { coded } from "../border.js";
-import { draftCommand, eventLines, notePosted, showPosted } from "../engine/bindings.js";
+import { eventLines } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
-import { bytesOf, InputReader } from "../engine/input-reader.js";
-import { IMPORTED } from "../engine/releases/authorship.js";
+import { InputReader } from "../engine/input-reader.js";
 import { BlockedStreams } from "../engine/releases/blocked-streams.js";
 import type { LaterEvents } from "../engine/releases/later-events.js";
 import type { Outcome } from "../exports.js";
@@ -21,88 +17,69 @@ import type { InputForm, InputPart } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Added } from "../messages/news.js";
 import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
-import type { EventLines, LogRecord } from "./local-log/record.js";
 import { LogReplica } from "./local-log/replica.js";
 import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";
-import { shownOf } from "./stored-commands.js";
-
-/** The stage of `notePosted` that ends a prediction. */
-const DONE = 2;
-
-/** Each record replays the predictions after it. So in a long queue, only this many commands have one. */
-const MAX_PREDICTED = 32;
+import { type Draft, LogWriter } from "./local-log/writer.js";
+import { shownOf, withdrawnError } from "./stored-commands.js";
 
 const EXPORT_CHUNK_EVENTS = 4_096;
 
-/** A record that is not written yet, and the result of its call. Without a record, there is nothing to change. */
-interface RecordDraft<Result> {
-  record: LogRecord | undefined;
-  result: Result;
-}
-
 interface WaitingCommand {
-  submitted: Submitted;
   shown: PendingCommand;
-  isPredicted?: boolean;
   /** True once it may be in the log, so that it cannot be withdrawn. */
   isDecided?: boolean;
 }
 
-const streamsOf = (lines: string): string[] =>
-  lines.split("\n").flatMap((line) => (line ? JSON.parse(line).subject : []));
-
-export function requireLocal(log: LocalLog | undefined): LocalLog {
-  if (!log) throw coded("not-local", "expected an application that was opened with `local: true`");
-  return log;
+/** Returns the streams of a record's events, which are the lines between its header and its end. */
+function streamsOf(record = ""): string[] {
+  const lines = record.split("\n").slice(1, -1);
+  return lines.map((line) => JSON.parse(line).subject);
 }
 
 export class LocalLog {
   #engine: HostedEngine;
   #criticalViews: readonly string[];
   #later: LaterEvents;
-  #blocked: BlockedStreams;
   #changed: () => void;
-  #store: LogStore = memoryLogStore();
-  #replica: LogReplica;
-  #lastTask: Promise<unknown> = Promise.resolve();
+  #replica!: LogReplica;
+  #blocked!: BlockedStreams;
+  #writer: LogWriter;
   #waiting = new Set<WaitingCommand>();
-  /** The parts of the inputs that are not complete yet, by their numbers. */
-  #inputs = new Map<number, InputPart[]>();
-  /** The reason for which the store is gone. */
-  #ended: Error | undefined;
-  /** The reason for which the last write has failed. */
-  #problem: string | undefined;
+  /** The inputs that are not complete yet, by their numbers. */
+  #inputs = new Map<number, InputReader>();
   #isStored = false;
   #isClosed = false;
   #isPersistent = false;
-  #isPullQueued = false;
   #hasNews = true;
 
   constructor(engine: HostedEngine, criticalViews: readonly string[], later: LaterEvents, changed: () => void) {
-    this.#later = later;
     this.#engine = engine;
     this.#criticalViews = criticalViews;
-    this.#replica = new LogReplica(engine, this.#store);
-    this.#blocked = this.#watchReleases();
+    this.#later = later;
     this.#changed = () => {
       this.#hasNews = true;
       changed();
     };
+    this.#writer = new LogWriter(() => this.#replica, later, this.#changed);
+    this.#use(this.#replicaOf(memoryLogStore()));
   }
 
   /** Reads the log in a user's storage, and writes there from now on. `release` is the digest of the application. */
   keep(keep: Keep, release: string): Promise<void> {
-    const ended = (error: Error) => {
-      if (this.#ended) return;
-      this.#ended = error;
-      this.#changed();
-    };
-    return this.#enqueue(async () => {
-      this.#store = await openLogStore(keep, { changed: () => this.#pullSoon(), ended });
-      this.#replica = new LogReplica(this.#engine, this.#store, await this.#store.releaseNumber(release));
-      await this.#replica.load(keep);
+    const writer = this.#writer;
+    return writer.enqueue(async () => {
+      const store = await openLogStore(keep, { changed: () => writer.pullSoon(), ended: (error) => writer.end(error) });
+      const number = await store.releaseNumber(release).catch((error) => {
+        store.close();
+        throw error;
+      });
+      const replica = this.#replicaOf(store, number);
+      // From here on, `close` ends it. Its events are checked only after the load.
+      this.#replica = replica;
       if (this.#isClosed) return;
-      this.#blocked = this.#watchReleases();
+      await replica.load(keep);
+      if (this.#isClosed) return;
+      this.#use(replica);
       this.#isStored = true;
       this.#changed();
     });
@@ -112,19 +89,19 @@ export class LocalLog {
   news(): OfflineState | undefined {
     if (!this.#hasNews) return undefined;
     this.#hasNews = false;
-    const { history, damage } = this.#replica;
-    const failure = this.#ended?.message ?? damage;
+    const { steps } = this.#replica;
+    const failure = this.#writer.ended?.message ?? steps.damage;
     const status = failure ? "memory" : "kept";
-    const storage = { status, problem: failure ?? this.#problem, held: 0, isPersistent: this.#isPersistent } as const;
+    const problem = failure ?? this.#writer.problem;
     return {
       pending: Array.from(this.#waiting, ({ shown }) => shown),
       queued: [],
       rejected: [],
-      storage: this.#isStored ? storage : undefined,
+      storage: this.#isStored ? { status, problem, held: 0, isPersistent: this.#isPersistent } : undefined,
       unsent: 0,
       removals: 0,
-      canUndo: !failure && history.done.length > 0,
-      canRedo: !failure && history.undone.length > 0,
+      canUndo: !failure && steps.canUndo,
+      canRedo: !failure && steps.nextRedo !== undefined,
     };
   }
 
@@ -133,21 +110,29 @@ export class LocalLog {
     this.#changed();
   }
 
-  async send(submitted: Submitted, signal: AbortSignal): Promise<Outcome> {
-    const entry: WaitingCommand = { submitted, shown: { ...shownOf(submitted), isKept: false } };
+  send(submitted: Submitted, signal: AbortSignal): Promise<Outcome> {
+    const entry: WaitingCommand = { shown: { ...shownOf(submitted), isKept: false } };
+    const remove = () => this.#remove(entry);
     this.#waiting.add(entry);
-    signal.addEventListener("abort", () => this.#remove(entry));
-    this.#predict();
-    const draft = () => {
-      if (!this.#waiting.has(entry)) throw coded("aborted", "the command was withdrawn");
+    signal.addEventListener("abort", remove);
+    this.#changed();
+    const draft: Draft<Outcome> = (steps) => {
+      if (!this.#waiting.has(entry)) throw withdrawnError();
       entry.isDecided = true;
       const { command, expected, time } = submitted;
       this.#requireKnown(() => [command.stream]);
-      const [lines, count, result] = draftCommand<Outcome>(this.#engine, command, expected, time, this.#criticalViews);
-      this.#requireKnown(() => streamsOf(lines));
-      return { record: this.#stepOf({ lines, count }), result };
+      const drafted = steps.draftCommand(this.#engine, command, expected, time);
+      this.#requireKnown(() => streamsOf(drafted[0]));
+      return drafted;
     };
-    return this.#enqueue(() => this.#commit(draft).finally(() => this.#remove(entry)));
+    const outcome = this.#writer.write(draft);
+    outcome.then(remove, remove);
+    return outcome;
+  }
+
+  /** Resolves when the writes so far are stored or have failed. It is undefined if none waits. */
+  sent(): Promise<void> | undefined {
+    return this.#writer.lastWrite;
   }
 
   async withdraw(key: string): Promise<boolean> {
@@ -156,56 +141,46 @@ export class LocalLog {
     return found.length > 0;
   }
 
-  /** Holds a part of an input that goes on. */
-  collect(input: number, part: InputPart): void {
-    const parts = this.#inputs.get(input) ?? [];
-    // The program may reuse its buffer.
-    parts.push(typeof part === "string" ? part : new Uint8Array(bytesOf(part)));
-    this.#inputs.set(input, parts);
+  /** Holds a part of an input that goes on. If this throws, call `dropInput`. */
+  collect(input: number, part: InputPart, form: InputForm): void {
+    this.#reader(input, form).hold(part);
   }
 
   dropInput(input: number): void {
+    this.#inputs.get(input)?.free();
     this.#inputs.delete(input);
   }
 
   /** Makes one step of an input, with its last part. */
   async add(input: number, part: InputPart, form: InputForm): Promise<Added> {
-    this.collect(input, part);
-    const parts = this.#inputs.get(input) ?? [];
+    const reader = this.#reader(input, form);
     this.#inputs.delete(input);
-    const draft = () => {
-      const [lines, count, result] = new InputReader(this.#engine, form).draft(parts);
-      return { record: this.#stepOf({ lines, count }, form === "plain" ? undefined : IMPORTED), result };
-    };
-    return this.#enqueue(() => this.#commit(draft));
+    try {
+      reader.hold(part);
+      // The events of a file may be of a later release, so a command after it waits for their check.
+      return await this.#writer.write((steps) => reader.draft(steps), { isAlone: reader.isFile });
+    } finally {
+      reader.free();
+    }
   }
 
   undo(): Promise<boolean> {
-    const draft = (): RecordDraft<boolean> => {
-      const step = this.#replica.history.done.at(-1);
-      return { record: step && { kind: "undo", undoes: step[0] }, result: step !== undefined };
-    };
-    return this.#enqueue(() => this.#commit(draft));
+    return this.#writer.write((steps) => withResult(steps.draftUndo()), { isAlone: true });
   }
 
   redo(): Promise<boolean> {
-    const draft = async (): Promise<RecordDraft<boolean>> => {
-      const number = this.#replica.history.undone.at(-1);
-      if (number === undefined) return { record: undefined, result: false };
-      const [step] = await this.#store.read([number]);
-      if (step && "count" in step)
-        return { record: { kind: "redo", lines: step.lines, count: step.count, release: step.release }, result: true };
-      this.#replica.noteDamage(number, step && "is damaged");
-      throw coded("storage-failed", `${this.#replica.damage}`);
+    let step: string | undefined;
+    const prepare = async () => {
+      step = await this.#replica.readNextRedo();
     };
-    return this.#enqueue(() => this.#commit(draft));
+    return this.#writer.write((steps) => withResult(steps.draftRedo(step)), { isAlone: true, prepare });
   }
 
   /** Returns the events of all steps that are not undone, in chunks of NDJSON. */
   export(): Promise<Uint8Array[]> {
-    return this.#enqueue(async () => {
+    return this.#writer.enqueue(async () => {
       // If the storage has failed, this tab's events may be the last copy.
-      await this.#pull();
+      await this.#writer.pull();
       const { confirmed } = this.#engine;
       const chunks = [];
       for (let after = 0; after < confirmed; after += EXPORT_CHUNK_EVENTS)
@@ -216,21 +191,28 @@ export class LocalLog {
 
   /** Starts no more writes. The engine may be freed when this returns. */
   close(): void {
-    this.#ended = coded("closed", "this Everview was closed");
     this.#isClosed = true;
+    this.#writer.end(coded("closed", "this Everview was closed"));
     this.#waiting.clear();
+    for (const input of this.#inputs.keys()) this.dropInput(input);
     this.#replica.close();
-    void this.#lastTask.then(() => this.#store.close());
+    void this.#writer.enqueue(async () => this.#replica.store.close());
   }
 
-  #watchReleases(): BlockedStreams {
-    const { authorship } = this.#replica;
-    this.#later.watch(this.#engine, () => authorship);
-    return new BlockedStreams(this.#engine, this.#later, authorship);
+  #replicaOf(store: LogStore, release?: number): LogReplica {
+    return new LogReplica(this.#engine, store, release, this.#criticalViews);
   }
 
-  #stepOf({ lines, count }: EventLines, release = this.#replica.authorship.release): LogRecord | undefined {
-    return count > 0 ? { kind: "step", lines, count, release } : undefined;
+  #use(replica: LogReplica): void {
+    this.#replica = replica;
+    this.#later.watch(this.#engine, () => replica.steps);
+    this.#blocked = new BlockedStreams(this.#engine, this.#later, replica.steps);
+  }
+
+  #reader(input: number, form: InputForm): InputReader {
+    const reader = this.#inputs.get(input) ?? new InputReader(this.#engine, form, "local");
+    this.#inputs.set(input, reader);
+    return reader;
   }
 
   #requireKnown(streams: () => string[]): void {
@@ -238,73 +220,12 @@ export class LocalLog {
     if (refusal) throw refusal;
   }
 
-  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
-    const result = this.#lastTask.then(task);
-    this.#lastTask = result.catch(() => undefined);
-    return result;
-  }
-
-  /** Drafts a record after all others and writes it, as often as it takes to be the first. */
-  async #commit<Result>(draft: () => RecordDraft<Result> | Promise<RecordDraft<Result>>): Promise<Result> {
-    const replica = this.#replica;
-    try {
-      for (;;) {
-        await replica.pull();
-        const { record, result } = await this.#later.whenChecked(() => {
-          if (this.#ended) throw this.#ended;
-          if (replica.damage) throw coded("storage-failed", replica.damage);
-          return draft();
-        });
-        if (!record) return result;
-        if (!(await this.#store.create(replica.history.last + 1, record))) continue;
-        this.#problem = undefined;
-        replica.apply(record);
-        return result;
-      }
-    } catch (error) {
-      const { code, message } = error as Error & { code?: string };
-      if (code === "storage-failed") this.#problem = message;
-      throw error;
-    } finally {
-      this.#changed();
-    }
-  }
-
-  #pullSoon(): void {
-    if (this.#isPullQueued || this.#ended) return;
-    this.#isPullQueued = true;
-    void this.#enqueue(() => {
-      this.#isPullQueued = false;
-      return this.#pull();
-    });
-  }
-
-  /** Pulls without a write. A failure is only reported. */
-  async #pull(): Promise<void> {
-    const { last } = this.#replica.history;
-    const problem = this.#problem;
-    await this.#replica.pull().catch((error) => (this.#problem = error.message));
-    if (last !== this.#replica.history.last || problem !== this.#problem) this.#changed();
-  }
-
   #remove(entry: WaitingCommand): void {
-    if (!this.#waiting.delete(entry)) return;
-    if (entry.isPredicted) notePosted(this.#engine, entry.shown.key, DONE);
-    this.#predict();
+    if (this.#waiting.delete(entry)) this.#changed();
   }
+}
 
-  #predict(): void {
-    for (const entry of [...this.#waiting].slice(0, MAX_PREDICTED)) {
-      if (entry.isPredicted) continue;
-      try {
-        const { command, expected } = entry.submitted;
-        this.#requireKnown(() => [command.stream]);
-        showPosted(this.#engine, command, expected);
-        entry.isPredicted = true;
-      } catch {
-        // The command is malformed or outdated. Its decision throws the same error, to the right caller.
-      }
-    }
-    this.#changed();
-  }
+/** `undo` and `redo` resolve to true if they have a record. */
+function withResult(record: string | undefined): [string | undefined, boolean] {
+  return [record, record !== undefined];
 }

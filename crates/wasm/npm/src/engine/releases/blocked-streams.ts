@@ -13,7 +13,7 @@ export class BlockedStreams {
   #engine: HostedEngine;
   #later: LaterEvents;
   #authorship: Authorship;
-  #edition: string | undefined;
+  #edition: Authorship["edition"] | undefined;
   #checked = 0;
   /** The later events of each type that nothing here names. A decider may depend on them, although no view does. */
   #unnamed = new Map<string, EventsByStream>();

@@ -30,7 +30,7 @@ export class LaterEvents {
   positions: readonly number[] = [];
   #tell: () => void;
   #source: { engine: HostedEngine; authorship(): Authorship | undefined } | undefined;
-  #edition: string | undefined;
+  #edition: Authorship["edition"] | undefined;
   #checked = 0;
   #found: number[] = [];
   #hasFoundOthers = false;

@@ -1,27 +1,23 @@
 // The numbered records of a local log, in a user's storage or in memory.
 
-import { coded } from "../../border.js";
-import { newId } from "../../events.js";
 import type { Keep } from "../../messages/keep-option.js";
-import { EncryptedStore, nameOf, placeOf, ROWS } from "../encrypted-store.js";
-import { isFull, LOG } from "../record-store.js";
-import { EVENTS } from "../storage-queue.js";
-import { decodeRecord, encodeRecord, type FoundRecord, type LogRecord } from "./record.js";
+import { EncryptedStore, nameOf, placeOf } from "../encrypted-store.js";
+import { isFull, LOG, RELEASES, storageError } from "../record-store.js";
+import { Turn } from "./turn.js";
 
 /** Announcements do not reach other processes, and a tab may end between a write and its announcement. */
 const POLL_MS = 1_000;
 
-/** The part with the digests of the releases that have opened the log, by their numbers. */
-const RELEASES = "releases";
-
-/** Records by their numbers, from 1. No method replaces or removes one. All throw `storage-failed`. */
+/** Texts by their numbers, from 1. No method replaces or removes one. */
 export interface LogStore {
-  /** Returns the numbers of all records, in order. */
+  /** Present if other tabs may write too. */
+  readonly turn?: Turn;
+  /** Returns the numbers of all records, in order. Throws `storage-failed`, as do `read` and `releaseNumber`. */
   numbers(): Promise<number[]>;
-  /** Returns the records with these numbers. A missing one is undefined. */
-  read(numbers: number[]): Promise<(FoundRecord | undefined)[]>;
-  /** Writes a record, and returns false if another tab has taken its number. */
-  create(number: number, record: LogRecord): Promise<boolean>;
+  /** Returns those of these records that exist, in the same order. A damaged one is undefined. */
+  read(numbers: number[]): Promise<Map<number, string | undefined>>;
+  /** Writes records from a number on, up to one that exists, and returns how many. Throws the storage's own error. */
+  create(first: number, records: string[]): Promise<number>;
   /** Returns the number of the release with a digest. One that opens the log for the first time gets the next. */
   releaseNumber(digest: string): Promise<number | undefined>;
   close(): void;
@@ -35,28 +31,22 @@ export interface LogListener {
 }
 
 export function memoryLogStore(): LogStore {
-  const records = new Map<number, FoundRecord>();
+  const texts: string[] = [];
   return {
-    numbers: async () => [...records.keys()],
-    read: async (numbers) => numbers.map((number) => records.get(number)),
-    async create(number, record) {
-      records.set(number, { ...record, id: newId() });
-      return true;
+    numbers: async () => texts.map((_, at) => at + 1),
+    read: async (numbers) =>
+      new Map(numbers.filter((number) => number <= texts.length).map((number) => [number, texts[number - 1]])),
+    async create(_, records) {
+      texts.push(...records);
+      return records.length;
     },
     releaseNumber: async () => undefined,
-    close: () => records.clear(),
+    close: () => texts.splice(0),
   };
 }
 
 /** With leading zeros, names sort like numbers. */
 const recordName = (number: number) => String(number).padStart(12, "0");
-
-function storageError(cause: Error): Error {
-  const message = isFull(cause)
-    ? "the storage is full"
-    : `the storage cannot be used: ${cause?.message || cause?.name}`;
-  return coded("storage-failed", message, cause);
-}
 
 const fail = (cause: Error) => Promise.reject(storageError(cause));
 
@@ -68,27 +58,6 @@ export async function openLogStore(keep: Keep, listener: LogListener): Promise<L
   const timer = setInterval(listener.changed, POLL_MS);
   for (const handle of [channel, timer]) (handle as { unref?(): void }).unref?.();
 
-  const read = async (numbers: number[]) => {
-    const names = numbers.map(recordName);
-    const texts = await store.get(LOG, names);
-    return names.map((name) => (texts.has(name) ? decodeRecord(texts.get(name)) : undefined));
-  };
-  const create = async (number: number, record: LogRecord) => {
-    const id = newId();
-    const attempt = () => store.create(LOG, recordName(number), encodeRecord(record, id));
-    const retryWithoutCaches = async (error: Error) => {
-      if (!isFull(error)) throw error;
-      await store.remove(EVENTS);
-      await store.remove(ROWS);
-      return attempt();
-    };
-    const [result] = await Promise.allSettled([attempt().catch(retryWithoutCaches)]);
-    if (result.status === "fulfilled" && result.value) return true;
-    // A write can take effect and still fail, or be repeated on a new connection and then find its own record.
-    const [found] = await read([number]);
-    if (found) return found.kind !== "unreadable" && found.id === id;
-    throw result.status === "rejected" ? result.reason : new Error(`record ${number} exists, but cannot be read`);
-  };
   const releaseNumber = async (digest: string): Promise<number> => {
     const known = await store.read(RELEASES);
     const own = [...known].find(([, text]) => text === digest);
@@ -99,13 +68,22 @@ export async function openLogStore(keep: Keep, listener: LogListener): Promise<L
     return isCreated ? next : releaseNumber(digest);
   };
   return {
+    turn: new Turn(store),
     releaseNumber: (digest) => releaseNumber(digest).catch(fail),
     numbers: () => store.names(LOG).then((names) => names.filter((name) => /^\d{12}$/.test(name)).map(Number), fail),
-    read: (numbers) => read(numbers).catch(fail),
-    async create(number, record) {
-      const isCreated = await create(number, record).catch(fail);
-      if (isCreated) channel.postMessage(undefined);
-      return isCreated;
+    async read(numbers) {
+      const texts = await store.get(LOG, numbers.map(recordName)).catch(fail);
+      return new Map(Array.from(texts, ([name, text]) => [Number(name), text]));
+    },
+    async create(first, records) {
+      const named = records.map((record, at): [string, string] => [recordName(first + at), record]);
+      const created = await store.createAll(LOG, named).catch(async (error) => {
+        if (!isFull(error)) throw error;
+        await store.removeCaches();
+        return store.createAll(LOG, named);
+      });
+      if (created > 0) channel.postMessage(undefined);
+      return created;
     },
     close() {
       clearInterval(timer);

@@ -1,0 +1,70 @@
+//! The head of a cache, which spares a start from reading every record. Its blocks are [`super::event_lines`].
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+
+use everview_core::Position;
+use everview_core::json::Json;
+
+use super::record::{FORMAT, number, number_at};
+use super::{LocalLog, Step};
+
+impl LocalLog {
+    /// Returns the JSON that a cache needs besides the engine's events. A damaged log has none: its cache would hide the
+    /// damage from the next visit, and also a repair.
+    pub fn cache_head(&self) -> Option<String> {
+        if self.damage.is_some() {
+            return None;
+        }
+        let mut head = format!(r#"{{"format":{FORMAT},"last":{},"done":["#, self.last);
+        let comma = |at: usize| if at == 0 { "" } else { "," };
+        // Writing to a String cannot fail.
+        for (at, Step { record, after, release }) in self.done.iter().enumerate() {
+            let _ = write!(head, "{}[{record},{}", comma(at), after.get());
+            if let Some(release) = release {
+                let _ = write!(head, ",{release}");
+            }
+            head.push(']');
+        }
+        head.push_str(r#"],"undone":["#);
+        for (at, record) in self.undone.iter().enumerate() {
+            let _ = write!(head, "{}{record}", comma(at));
+        }
+        Some(head + "]}")
+    }
+
+    /// Returns the position after which the events of the last cache are not valid, if there is one, and forgets it.
+    pub const fn take_rewound(&mut self) -> Option<Position> {
+        self.rewound_to.take()
+    }
+
+    /// Lets a new log go on from the head of a cache. The caller then gives the engine the cache's events. Returns
+    /// false, and changes nothing, if the head has another format.
+    pub fn restore(&mut self, head: &str) -> bool {
+        self.read_head(head).is_some()
+    }
+
+    fn read_head(&mut self, head: &str) -> Option<()> {
+        let head = Json::parse(head).ok().filter(|it| number_at(*it, "format") == Some(FORMAT))?;
+        let mut done = Vec::new();
+        for step in head.get("done")?.elements() {
+            let mut parts = step.elements();
+            let record = number(parts.next()?)?;
+            let after = Position::new(number(parts.next()?)?.into());
+            done.push(Step { record, after, release: parts.next().and_then(number) });
+        }
+        let mut undone = Vec::new();
+        for record in head.get("undone")?.elements() {
+            undone.push(number(record)?);
+        }
+        self.last = number_at(head, "last")?;
+        self.undone = undone;
+        self.rewound_to = None;
+        for step in done {
+            self.push(step);
+        }
+        Some(())
+    }
+}
