@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 
 const folder = join(process.env.CONSUMER, "node_modules/everview");
 const load = (path) => import(pathToFileURL(join(folder, path)).href);
-const everview = await load("index.js");
+const everview = { ...(await load("index.js")), ...(await load("connect.js")) };
 const simulator = await load("simulator/index.js");
 const { Engine, Reader } = everview;
 const { Simulation, Study } = simulator;
@@ -165,12 +165,19 @@ const isClass = (bound) => bound.prototype?.free !== undefined;
 before(() => Promise.all([everview.init(), simulator.init()]));
 
 test("every function that is declared with parameters is tried here", () => {
-  const declarations = ["exports.d.ts", "simulator/exports.d.ts"].map((file) => readFileSync(join(folder, file), "utf8"));
-  const exports = declarations.join("\n").match(/^export (class [^]*?^\}|function .*)/gm).join("\n");
+  const declarations = ["exports.d.ts", "connect.d.ts", "simulator/exports.d.ts"].map((file) => readFileSync(join(folder, file), "utf8"));
+  const exports = declarations.join("\n").replaceAll("export declare ", "export ").match(/^export (class [^]*?^\}|function .*)/gm).join("\n");
   const declared = [...exports.matchAll(/^(?:export function | +(?:static )?)(\w+)\([^)]/gm)];
   const tried = Object.entries(calls).flatMap(([name, call]) => (Array.isArray(call) ? name : Object.keys(call)));
 
   assert.deepEqual(declared.map(([, name]) => name).sort(), tried.sort());
+});
+
+test("programs get no declaration that is only for the package's own scripts", () => {
+  const [own, internal] = ["exports.d.ts", "everview_bg.d.ts"].map((file) => readFileSync(join(folder, file), "utf8"));
+
+  assert.doesNotMatch(own, /@internal|Follower/);
+  assert.match(internal, /^export class Follower /m);
 });
 
 test("an argument of a wrong kind is refused by every function", () => {

@@ -1,6 +1,6 @@
-import { closeList, pollList } from "../everview_bg.js";
 import type { Watch } from "../messages/change.js";
 import { type Asked, withTexts } from "../messages/table.js";
+import { closeList, pollList } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 /** A query whose answer is followed. */

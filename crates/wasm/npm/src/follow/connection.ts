@@ -2,7 +2,6 @@
 // when, and what happens to the response. This side has the network and the clock.
 
 import { coded } from "../border.js";
-import type { PageChange } from "../browser/page.js";
 import {
   Follower,
   type FollowerError,
@@ -14,6 +13,7 @@ import {
 } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import type { Command, LiveState, Outcome } from "../exports.js";
+import type { PageChange } from "../messages/calls.js";
 import type { ConnectionOptions, SendControl, StoredLog } from "./connection-options.js";
 import { type Input, messageOf, Requests } from "./request.js";
 import { Senders } from "./senders.js";
