@@ -3,7 +3,7 @@
 import type { Cell } from "../exports.js";
 import type { Nested } from "../messages/cell.js";
 import type { Condition } from "../messages/condition.js";
-import type { RowQuery } from "../query/query.js";
+import type { RowQuery } from "../messages/row-query.js";
 import type { TypedRows } from "./column-types.js";
 import type { Projection } from "./projection.js";
 import type { WithTables } from "./source-tables.js";
