@@ -44,17 +44,12 @@ impl Declarations {
         let internal = self.internal.replace(": any", ": unknown").replace("<any>", "<unknown>");
         // Returned bytes are copies, so their buffer is not shared.
         let internal = internal.replace("): Uint8Array", "): Uint8Array<ArrayBuffer>");
-        // The scripts know an engine only by the members that are in a page's download.
-        let internal = internal.replace("engine: Engine", "engine: HostedEngine");
-        let hosted = if internal.contains("HostedEngine") {
-            "import type { HostedEngine } from \"./engine/hosted-engine.js\";\n"
-        } else {
-            ""
-        };
+        // The scripts know an engine only by some of its members, since a page downloads no others.
+        let internal = internal.replace("engine: Engine", r#"engine: Pick<Engine, "confirmed">"#);
         format!(
             "/// <reference lib=\"esnext.disposable\" />
 import type {{ {names} }} from \"./exports.js\";
-{hosted}
+
 /** Sets the exports of the WebAssembly module that the bindings call. */
 export function __wbg_set_wasm(exports: object): void;
 {internal}"
@@ -99,7 +94,7 @@ export type Stage = \"done\";
         let bindings = declarations.of_bindings();
         for line in [
             "import type { Engine } from \"./exports.js\";",
-            "    tick(engine: HostedEngine, value: unknown): Stage;",
+            "    tick(engine: Pick<Engine, \"confirmed\">, value: unknown): Stage;",
             "export type Stage = \"done\";",
         ] {
             assert!(bindings.lines().any(|each| each == line), "{line}\n{bindings}");
