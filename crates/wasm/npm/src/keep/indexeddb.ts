@@ -76,11 +76,12 @@ async function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, 
     transaction.oncomplete = resolve;
     transaction.onabort = () => reject(transaction.error);
   });
-  const [, ending] = await Promise.allSettled([value, end]);
-  if (ending.status === "fulfilled") return value;
-  // After these causes, the requests may have errors that say nothing.
-  if (!isFull(ending.reason) && !isNameTaken(ending.reason)) await value;
-  throw ending.reason;
+  // After an abort, Chromium leaves some requests without a result, and gives others an error that hides the cause.
+  await Promise.all([value, end]).catch(async (error) => {
+    const cause = await end.catch((reason) => reason);
+    throw isFull(cause) || isNameTaken(cause) ? cause : error;
+  });
+  return value;
 }
 
 /** Returns true if two keys are equal. Scripts cannot read them. */

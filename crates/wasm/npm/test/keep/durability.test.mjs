@@ -145,6 +145,27 @@ test("of new records, none is written behind a name that another tab has taken",
   assert.deepEqual(found, [2, 0, ["1", "first"], ["2", "first"]]);
 });
 
+test("a full storage refuses several records at once, each time", async (context) => {
+  const tab = await visit(context);
+  // Chromium remembers the free space of an origin that it has written to.
+  const origin = site.replace("127.0.0.1", "localhost");
+  await (await browser.newCDPSession(tab)).send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 100_000 });
+  await tab.goto(origin);
+
+  const errors = await tab.evaluate(async () => {
+    const store = await (await import("/keep/encrypted-store.js")).EncryptedStore.open("ann");
+    const texts = Object.entries({ long: "x".repeat(300_000), short: "x" });
+    const names = new Set();
+    for (let round = 0; round < 20; round += 1) {
+      names.add((await store.createAll("part", texts).catch((error) => error)).name);
+      names.add((await store.replace("part", new Map(texts)).catch((error) => error)).name);
+    }
+    return [...names, ...(await store.names("part"))];
+  });
+
+  assert.deepEqual(errors, ["QuotaExceededError"]);
+});
+
 test("frozen tabs that wait for a lock cost one timeout in all", { timeout: 50_000 }, async (context) => {
   const tab = await visit(context);
 

@@ -1,7 +1,7 @@
 // Tests that a local log in a folder outlasts everything but `forget`.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { order, Shop, token } from "../keep/shop.mjs";
@@ -68,6 +68,29 @@ for (const [state, harm] of Object.entries({ damaged: (path) => writeFileSync(pa
     assert.equal(await sum(await folder.open()), 1);
   });
 }
+
+test("a key with a flipped bit opens nothing and changes nothing, with or without `local`", async (context) => {
+  const { folder, db } = await folderWith(context, [1, 2]);
+  db.close();
+  const key = readFileSync(folder.path("key"));
+  writeFileSync(folder.path("key"), Buffer.from([key[0] ^ 1, ...key.subarray(1)]));
+  const files = readdirSync(folder.path());
+
+  await assert.rejects(folder.open(), { ...FAILED, message: /key of the local log/ });
+  const other = await folder.open({ local: false });
+  await until(() => other.storage?.status === "memory");
+
+  assert.deepEqual(readdirSync(folder.path()), files);
+  writeFileSync(folder.path("key"), key);
+  assert.equal(await sum(await folder.open()), 3);
+});
+
+test("a log whose only record is damaged still opens, since its key is whole", async (context) => {
+  const { folder } = await folderWith(context, [1]);
+  writeFileSync(folder.path(recordName(1)), "damaged");
+
+  assert.match((await folder.open()).storage.problem, /record 1 of the local log is damaged/);
+});
 
 test("other views, servers, users and a lack of room leave the log alone", async (context) => {
   const { folder } = await folderWith(context, [1, 2]);

@@ -63,5 +63,16 @@ test("the local template", async (context) => {
     await other.locator("[type=file]").setInputFiles(await download.path());
     await hasTitle(other, "Buy coffee");
   });
+
+  await context.test("warns while the browser may evict its tasks", async () => {
+    for (const isGranted of [false, true]) {
+      await tab.addInitScript((isGranted) => {
+        navigator.storage.persist = async () => isGranted;
+      }, isGranted);
+      await tab.reload();
+      await hasTitle(tab, "Buy coffee");
+      await until(async () => (await tab.getByRole("note").count()) === (isGranted ? 0 : 1));
+    }
+  });
   assert.deepEqual(warnings, []);
 });

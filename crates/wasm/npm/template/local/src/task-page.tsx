@@ -37,6 +37,9 @@ export function TaskPage({ db }: { db: Client }) {
         <h1>Tasks</h1>
         <Toolbar db={db} report={report} />
       </header>
+      {storage?.isPersistent === false && (
+        <p role="note">This browser may delete your tasks, for example after a week without use. Export a copy.</p>
+      )}
       {outdated && (
         <button type="button" onClick={() => location.reload()}>
           Load the new version
@@ -52,7 +55,7 @@ export function TaskPage({ db }: { db: Client }) {
       {tasks.length === 0 && !isLoading && <p className="empty">Nothing to do yet.</p>}
       <footer>
         <span role="status">{progress && `${progress.done} of ${progress.total} done`}</span>
-        <span>Stored only in this browser. Export a copy to be safe.</span>
+        <span>Stored only in this browser.</span>
       </footer>
     </main>
   );
