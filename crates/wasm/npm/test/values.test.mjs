@@ -63,7 +63,7 @@ const LOST = [
 
 test("what JSON would drop or change is refused with its path, wherever it comes in", async (context) => {
   await init();
-  const engine = new Engine("");
+  const engine = new Engine();
   const deciders = [deciderOf((_, { at }) => [{ type: "Put", data: { list: [{ n: LOST[at] }] } }])];
   const db = await open(context, { views: { notes }, deciders, local: true });
   const rows = new Rows("http://localhost:1");

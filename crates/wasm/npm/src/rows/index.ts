@@ -1,8 +1,7 @@
 // `everview/rows`: the live rows of a node, without an engine.
 
-import { takeValue } from "../app/take-value.js";
 import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
-import { coded } from "../border.js";
+import { coded, requireOptions } from "../border.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows, waitingQuery } from "../live.js";
 import type { Watch } from "../messages/change.js";
@@ -11,7 +10,7 @@ import type { Connection } from "../messages/news.js";
 import { shareValue } from "../messages/share-value.js";
 import { keyOf } from "../messages/table.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
-import type { RowQuery } from "../query/query.js";
+import { type RowQuery, requireQuery, requireQuery } from "../query/query.js";
 import { checkView, type Nodes, nodeUrls, type Token } from "./request.js";
 import { RowSubscription } from "./subscription.js";
 
@@ -41,7 +40,9 @@ export class Rows<Types extends AppTypes = any> {
   #listeners = new Listeners();
 
   /** Throws `argument-invalid`. */
-  constructor(nodes: Nodes, { token, rows }: RowsOptions = {}) {
+  constructor(nodes: Nodes, options: RowsOptions = {}) {
+    requireOptions(options, { token: "string or function or null", rows: "array" });
+    const { token, rows } = options;
     this.#nodes = nodeUrls(nodes);
     this.#token = token;
     this.#rendered = initialRowsOf(rows);
@@ -74,7 +75,7 @@ export class Rows<Types extends AppTypes = any> {
   live<Row extends object>(given: RowQuery<Row, Condition> | null | undefined): LiveQuery<Row> {
     if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
     if (!given) return waitingQuery();
-    const { dates = [], ...query } = takeValue(given, "query");
+    const { dates = [], ...query } = requireQuery(given);
     checkView(query);
     const key = keyOf(query);
     const rendered = this.#rendered.get(key);

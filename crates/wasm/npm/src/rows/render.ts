@@ -1,7 +1,6 @@
 // Gets the rows that a server renders a page with.
 
-import { takeValue } from "../app/take-value.js";
-import { coded } from "../border.js";
+import { coded, requireKind, requireOptions } from "../border.js";
 import type { Signal } from "../exports.js";
 import { summaryOf } from "../messages/change.js";
 import { type Asked, type JsonCell, keyOf } from "../messages/table.js";
@@ -20,10 +19,13 @@ const TIMEOUT_MS = 5_000;
 export async function fetchRows(
   nodes: Nodes,
   given: readonly Asked[],
-  { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
+  options: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
-  const queries = takeValue(given, "queries");
-  queries.map(requireQuery).forEach(checkView);
+  requireKind(given, "array", "queries");
+  requireOptions(options, { token: "string or function or null", signal: "AbortSignal or null" });
+  const { token, signal } = options;
+  const queries = given.map(requireQuery);
+  queries.forEach(checkView);
   const [urls, current] = [nodeUrls(nodes), await currentToken(token)];
   const fetched = async (query: Asked) => {
     let failure: unknown;
@@ -64,6 +66,7 @@ export async function fetchRows(
 
 /** Returns rows as JSON that is safe inside a `<script>` element, whatever their texts are. */
 export function serializeRows(rows: readonly SavedRows[]): string {
+  requireKind(rows, "array", "rows");
   const escaped = (sign: string) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return JSON.stringify(rows).replace(/[<>&\u2028\u2029]/g, escaped);
 }
