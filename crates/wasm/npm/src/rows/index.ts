@@ -10,7 +10,7 @@ import type { Connection } from "../messages/news.js";
 import { shareValue } from "../messages/share-value.js";
 import { keyOf } from "../messages/table.js";
 import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
-import { type RowQuery, requireQuery, requireQuery } from "../query/query.js";
+import { type RowQuery, requireQuery } from "../query/query.js";
 import { checkView, type Nodes, nodeUrls, type Token } from "./request.js";
 import { RowSubscription } from "./subscription.js";
 
