@@ -7,7 +7,7 @@ import type { EventTable, SourceTable, WithTables } from "./app/source-tables.js
 import type { WithKnownNames } from "./app/strict.js";
 import type { AnyRow, DataOf, Fixed, IsGiven, RowsOf, Schema, Unknown } from "./app/typing.js";
 import type { Conversions } from "./app/versions.js";
-import { coded } from "./border.js";
+import { coded, requireOptions } from "./border.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 
@@ -271,6 +271,9 @@ type ReactionOf<Given, Commands> = {
   >;
 }[keyof Rows<Given> & string];
 
+/** The engine checks their kinds. */
+const DECIDER_MEMBERS = { source: "any", initial: "any", evolve: "any", decide: "any", alsoFromUsers: "any" };
+
 /**
  * Returns the application, with the types of its views and commands.
  *
@@ -313,12 +316,15 @@ export function defineApp<
   const refuse = (expected: string, found: unknown) => {
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);
   };
-  if (app === null || typeof app !== "object") refuse("an object", app);
+  requireOptions(app ?? null, APP_PARTS, "app");
   // The context of a decider has more than `ContextDecider` tells.
   const untyped = app as unknown as App;
   const { commands, deciders = [] } = untyped;
-  for (const part of Object.keys(app)) if (!APP_PARTS.includes(part)) refuse(`only ${APP_PARTS.join(", ")}`, part);
-  if (!Array.isArray(deciders)) refuse("a list of deciders", typeof deciders);
+  for (const decider of deciders) {
+    // The members with a tilde are those of an application that was defined before.
+    const members = Object.entries(decider ?? {}).filter(([name]) => !name.startsWith("~"));
+    if (decider?.constructor === Object) requireOptions(Object.fromEntries(members), DECIDER_MEMBERS, "deciders");
+  }
   for (const [name, schema] of Object.entries(commands ?? {})) {
     if (!schema?.["~standard"]) refuse("a Standard Schema for each command", name);
     // Only valibot tells this before it has data.

@@ -18,15 +18,14 @@ import type {
   ViewName,
 } from "./app/typing.js";
 import type { App } from "./app.js";
-import { coded, counted, requireKind, requireOptions } from "./border.js";
+import { requireOptions } from "./border.js";
 import type { Token } from "./browser/login.js";
-import { definitionsOf, type Upcasters, type Views } from "./definitions.js";
+import type { Upcasters, Views } from "./definitions.js";
 import type { EventInput } from "./events.js";
 import type { AtTime, Cell, Outcome, Signal, Why } from "./exports.js";
 import { forget } from "./keep/forget.js";
 import type { LiveQuery } from "./live.js";
 import type { SentCommand } from "./messages/backend.js";
-import { certainRows } from "./messages/change.js";
 import type { Condition } from "./messages/condition.js";
 import type { AddOptions } from "./messages/input.js";
 import type { History, Key, RowChange, StreamEvent } from "./messages/inquiries.js";
@@ -36,7 +35,8 @@ import type { PendingCommand, RejectedCommand, StorageState } from "./messages/o
 import { shareValue } from "./messages/share-value.js";
 import type { Backend, BackendCursor, BackendOptions, FollowTarget } from "./page/backend.js";
 import { ClientParts } from "./page/client-parts.js";
-import { upcastersOf } from "./page/engine-plan.js";
+import type { EngineLink } from "./page/engine-link.js";
+import type { AnyQuery } from "./page/loaded/reads.js";
 import {
   type FollowOptions,
   type ForgetOptions,
@@ -45,8 +45,6 @@ import {
   type SendOptions,
   takeKeep,
 } from "./page/options.js";
-import type { AnyQuery } from "./page/reads.js";
-import { Seeker } from "./page/seeker.js";
 import { type RowPage, requireQuery, type SelectQuery } from "./query/query.js";
 
 export type { OpenOptions, SendOptions, SentCommand };
@@ -60,17 +58,17 @@ export type { OpenOptions, SendOptions, SentCommand };
 // biome-ignore lint/suspicious/noExplicitAny: it allows every name, and lets typed and untyped programs mix
 export class Everview<Types extends AppTypes = any> {
   #client: ClientParts;
-  #seeker = new Seeker((position) => this.#client.link.call("seek", position));
+  #link: EngineLink;
 
-  private constructor(parts: ClientParts) {
-    this.#client = parts;
+  private constructor(client: ClientParts) {
+    this.#client = client;
+    this.#link = client.link;
   }
 
   /** For `everview/devtools`. */
   // biome-ignore lint/correctness/noUnusedPrivateClassMembers: it is private only to keep it out of the API
   private get "~parts"() {
-    const { link, state, app } = this.#client;
-    return [link.engine, state.queries.all, app];
+    return [this.#link, this.#client.state.queries.all, this.#client.options.app];
   }
 
   /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
@@ -91,7 +89,9 @@ export class Everview<Types extends AppTypes = any> {
     GivenApp extends App | undefined = App | undefined,
   >(options?: OpenOptions & { views?: Given; app?: GivenApp }): Promise<Everview<Opened<Types, Given, GivenApp>>>;
   static async open(options: OpenOptions = {}): Promise<Everview> {
-    return new Everview(await ClientParts.open(options));
+    const client = new ClientParts(options);
+    await client.open();
+    return new Everview(client);
   }
 
   /**
@@ -107,7 +107,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** The position that the rows show, or are about to show. */
   get position(): number {
-    return Math.min(this.#seeker.target ?? this.#client.state.told.position, this.head);
+    return Math.min(this.#link.loaded?.seeker.target ?? this.#client.state.told.position, this.head);
   }
 
   /** The position of the last event. */
@@ -150,7 +150,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** True if it was opened with `local`. */
   get isLocal(): boolean {
-    return this.#client.isLocal;
+    return this.#client.options.local === true;
   }
 
   /** True if the local log has a step for `undo`. */
@@ -174,9 +174,8 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Removes a command from `rejected`, in all tabs. */
-  async dismiss(key: string): Promise<void> {
-    requireKind(key, "string", "key");
-    return this.#client.link.call("dismiss", key);
+  dismiss(key: string): Promise<void> {
+    return this.#link.run((loaded) => loaded.dismiss(key));
   }
 
   /**
@@ -186,12 +185,12 @@ export class Everview<Types extends AppTypes = any> {
    * Throws as `send` does, and `argument-invalid` if there is no such command.
    */
   resend(key: string, data?: unknown): Promise<Outcome> {
-    return this.#client.commands.resend(key, data);
+    return this.#link.run(({ commands }) => commands.resend(key, data));
   }
 
   /** Follows with the token that its function returns now, as after the user has joined a group. */
   renewToken(): Promise<void> {
-    return this.#client.link.call("renewToken");
+    return this.#link.call("renewToken");
   }
 
   /** Calls a function when one of the properties above has changed. Returns a function that ends this. */
@@ -201,8 +200,8 @@ export class Everview<Types extends AppTypes = any> {
    * Adds events: objects, or the bytes of a file. Resolves when the views have all of them, or throws and adds none.
    * Later writes wait for the end of a stream. Without `local`, commands do not wait for one with `skipRefused`.
    *
-   * Throws `event-invalid`, `id-taken`, `argument-invalid`, `mapping-invalid`, and `add-refused` while an Everview server
-   * or a backend is followed, or with `keep` but without `local`.
+   * Throws `event-invalid`, `id-taken`, `argument-invalid`, `mapping-invalid`, `streams-diverged` with `streams`, and
+   * `add-refused` while an Everview server or a backend is followed, or with `keep` but without `local`.
    */
   async add(
     events:
@@ -213,9 +212,7 @@ export class Everview<Types extends AppTypes = any> {
       | ReadableStream<Uint8Array>,
     options?: AddOptions,
   ): Promise<Added> {
-    const added = await this.#client.inputs.add(events, options);
-    this.#client.state.queries.loaded();
-    return added;
+    return this.#client.add(events, options);
   }
 
   /**
@@ -223,18 +220,17 @@ export class Everview<Types extends AppTypes = any> {
    * failed`.
    */
   undo(): Promise<boolean> {
-    return this.#client.writes.run(() => this.#client.link.call("undo"));
+    return this.#link.run((loaded) => loaded.step("undo"));
   }
 
   /** Brings back the step that was undone last. It resolves and throws as `undo` does. */
   redo(): Promise<boolean> {
-    return this.#client.writes.run(() => this.#client.link.call("redo"));
+    return this.#link.run((loaded) => loaded.step("redo"));
   }
 
   /** Returns the local log without its undone events as NDJSON, which `add` imports. Throws `not-local`. */
-  async export(): Promise<ReadableStream<Uint8Array>> {
-    const chunks = await this.#client.writes.run(() => this.#client.link.call("export"));
-    return this.#client.link.pageSide.streamOf(chunks);
+  export(): Promise<ReadableStream<Uint8Array>> {
+    return this.#link.run((loaded) => loaded.export());
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
@@ -251,7 +247,7 @@ export class Everview<Types extends AppTypes = any> {
     query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row> | null | undefined,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
   live(given: AnyQuery | null | undefined): LiveQuery<unknown> {
-    return this.#client.reads.live(given);
+    return this.#client.live(given);
   }
 
   /** Returns the rows of a `SELECT` once. */
@@ -268,7 +264,8 @@ export class Everview<Types extends AppTypes = any> {
     Order extends string = string,
   >(query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>): Promise<Found<Types, Row, Name, Dates>[]>;
   async query(query: AnyQuery): Promise<unknown[]> {
-    return certainRows(await this.#client.reads.page(requireQuery(query)));
+    const asked = requireQuery(query);
+    return this.#link.run(({ reads }) => reads.rows(asked));
   }
 
   /** Returns some rows of a `SELECT` once, with the number of all. */
@@ -284,7 +281,8 @@ export class Everview<Types extends AppTypes = any> {
     Order extends string = string,
   >(query: Checked<Types, Row, Name, Dates, Order>): Promise<RowPage<Found<Types, Row, Name, Dates>>>;
   async page(query: AnyQuery): Promise<RowPage<unknown>> {
-    return this.#client.reads.page({ ...requireQuery(query), count: true });
+    const asked = { ...requireQuery(query), count: true };
+    return this.#link.run(({ reads }) => reads.page(asked));
   }
 
   /** Returns the rows of a `SELECT` as they were at a position. */
@@ -300,17 +298,19 @@ export class Everview<Types extends AppTypes = any> {
     query: Checked<Types, Row, Name, Dates, Order> | SelectQuery<Row>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
   async queryAt(position: number, query: AnyQuery): Promise<unknown[]> {
-    return certainRows(await this.#client.reads.page(requireQuery(query), counted(position ?? Number.NaN, "position")));
+    const asked = requireQuery(query);
+    return this.#link.run(({ reads }) => reads.rowsAt(position, asked));
   }
 
   /**
    * Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`.
    */
-  aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
+  async aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
     query: { view: ViewName<Types, Name>; where?: Condition | undefined },
     aggregates: Given & Aggregates<Given, SqlRowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
-    return this.#client.reads.aggregate(query, aggregates) as Promise<Record<keyof Given, Cell>>;
+    const asked = requireQuery(query);
+    return this.#link.run(({ reads }) => reads.aggregate(asked, aggregates)) as Promise<Record<keyof Given, Cell>>;
   }
 
   /** Returns the latest changes to a row up to `position`, 100 by default. */
@@ -319,7 +319,7 @@ export class Everview<Types extends AppTypes = any> {
     key: Key,
     options?: { limit?: number | undefined },
   ): Promise<History<RowOf<Types, Name>>> {
-    return this.#client.reads.inquire("history", [view, key], options, { limit: "number" });
+    return this.#link.run(({ reads }) => reads.history(view, key, options)) as Promise<History<RowOf<Types, Name>>>;
   }
 
   /**
@@ -333,7 +333,7 @@ export class Everview<Types extends AppTypes = any> {
     column: ColumnName<Types, Name, Column>,
     options?: { limit?: number | undefined },
   ): Promise<Why> {
-    return this.#client.reads.inquire("why", [view, key, column], options, { limit: "number" });
+    return this.#link.run(({ reads }) => reads.why(view, key, column, options));
   }
 
   /** Returns the rows of a view that differ between two positions. The second is `position` by default. */
@@ -342,21 +342,20 @@ export class Everview<Types extends AppTypes = any> {
     from: number,
     to?: number,
   ): Promise<RowChange<RowOf<Types, Name>>[]> {
-    return this.#client.reads.inquire("diff", [view, from, to]);
+    return this.#link.run(({ reads }) => reads.diff(view, from, to)) as Promise<RowChange<RowOf<Types, Name>>[]>;
   }
 
   /** Returns the events of a stream up to `position`: those after the version `after`, and at most `limit`. */
   events(stream: string, options?: { after?: number | undefined; limit?: number | undefined }): Promise<StreamEvent[]> {
-    return this.#client.reads.inquire("events", [stream], options, { after: "number", limit: "number" });
+    return this.#link.run(({ reads }) => reads.events(stream, options));
   }
 
   /**
    * Returns the position of an event in the log of the followed node, if it has one. In a slice it differs from the one
    * here.
    */
-  async serverPosition(position: number): Promise<number | undefined> {
-    requireKind(position, "number", "position");
-    return this.#client.link.call("serverPosition", position);
+  serverPosition(position: number): Promise<number | undefined> {
+    return this.#link.run(({ reads }) => reads.serverPosition(position));
   }
 
   /**
@@ -369,15 +368,7 @@ export class Everview<Types extends AppTypes = any> {
     views: Given;
     upcasters?: Upcasters | undefined;
   }): Promise<Everview<{ views: RowsOf<Given>; commands: Types["commands"] }>> {
-    requireOptions(definitions ?? null, { views: "string or object", upcasters: "object" }, "definitions");
-    const { text, projectors } = definitionsOf(definitions.views, upcastersOf(definitions.upcasters));
-    if (text === undefined || projectors.length > 0) {
-      throw coded(
-        "argument-invalid",
-        "expected a text or an object without functions for `views`: those of `open` stay",
-      );
-    }
-    await this.#client.define(text);
+    await this.#link.run((loaded) => loaded.define(definitions));
     // Only its type changes.
     return this as never;
   }
@@ -386,12 +377,8 @@ export class Everview<Types extends AppTypes = any> {
    * Shows all rows as they were at a position, or `"live"`: as they are now and will be. So does a position from
    * `head` on. Resolves when the rows are there.
    */
-  async seek(position: number | "live"): Promise<void> {
-    requireKind(position, 'number or "live"', "position");
-    if (position !== "live") counted(position, "position");
-    const seeking = this.#seeker.seek(position === "live" || position >= this.head ? Infinity : position);
-    this.#client.state.listeners.call();
-    return seeking;
+  seek(position: number | "live"): Promise<void> {
+    return this.#link.run(({ seeker }) => seeker.seek(position));
   }
 
   /**
@@ -400,11 +387,8 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `argument-invalid`.
    */
-  async seekTime(time: Date | string): Promise<AtTime> {
-    requireKind(time, "string or Date", "time");
-    const at = await this.#client.link.call("atTime", time instanceof Date ? time.toJSON() : time);
-    await this.seek(at.position);
-    return at;
+  seekTime(time: Date | string): Promise<AtTime> {
+    return this.#link.run(({ seeker }) => seeker.seekTime(time));
   }
 
   /**
@@ -436,7 +420,8 @@ export class Everview<Types extends AppTypes = any> {
    * or returns an HTTP answer that is an error, the result is taken back. Returns what `post` returns.
    *
    * Without `post`, the followed Everview server decides it after all earlier ones, and this resolves when the views
-   * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
+   * have its events. If the deciders reject it, nothing shows, and the server is asked all the same. With `local`, its
+   * result shows once it is stored.
    *
    * Throws `command-invalid` with the `issues` of its schema, `command-rejected`, `command-undecided`,
    * `command-breaks-view` with `view`, `column` and `value`, `aborted`, `closed`, `user-changed`, `server-refused`,
@@ -461,7 +446,6 @@ export class Everview<Types extends AppTypes = any> {
     ...rest: Sent<CommandData<Types, Name>, SendOptions<EventName<Types>>>
   ): Promise<Outcome>;
   async send(type: string, stream: string, data: unknown = {}, options: PostOptions = {}): Promise<unknown> {
-    this.#client.warnings?.expect();
     return this.#client.commands.send(type, stream, data, options);
   }
 
@@ -471,7 +455,7 @@ export class Everview<Types extends AppTypes = any> {
    * development, the console shows each once.
    */
   ignored(): Promise<string[]> {
-    return this.#client.ignored();
+    return this.#link.run((loaded) => loaded.ignored());
   }
 
   /** Ends the engine and its connection. Rows stay as they are. */

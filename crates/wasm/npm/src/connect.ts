@@ -1,10 +1,19 @@
 // `connect`: an engine that has a connection's members beside its own.
 
+import { type OptionKinds, requireOptions } from "./border.js";
 import { currentLogin } from "./browser/login.js";
 import { watchPage } from "./browser/page.js";
 import { Engine } from "./engine/bindings.js";
 import type { ConnectOptions, Live } from "./exports.js";
 import { Connection, invalid } from "./follow/connection.js";
+
+const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
+  views: "string",
+  token: "string or function",
+  signal: "AbortSignal",
+  watch: "function",
+  start: '"first" or "snapshot"',
+};
 
 /**
  * Returns an engine that follows the server at a URL such as `http://localhost:4300`, once it has every event.
@@ -16,8 +25,8 @@ import { Connection, invalid } from "./follow/connection.js";
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(absoluteUrl);
-  const checked = checkedOptions(options);
-  return follow(new Engine(), addresses, checked);
+  requireOptions(options ?? undefined, CONNECT_OPTIONS);
+  return follow(new Engine(), addresses, options ?? {});
 }
 
 function absoluteUrl(url: unknown): string {
@@ -26,21 +35,6 @@ function absoluteUrl(url: unknown): string {
   if (parsed && /^https?:$/.test(parsed.protocol)) return parsed.origin + parsed.pathname + parsed.search;
   const found = typeof url === "string" ? url : typeof url;
   throw invalid("the address of a server, such as http://localhost:4300,", "url", found);
-}
-
-function checkedOptions(options: ConnectOptions | undefined): ConnectOptions {
-  if (options === undefined || options === null) return {};
-  if (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options)) {
-    throw invalid("object", "options", typeof options);
-  }
-  const { views, token, signal, watch, start, ...others } = options;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid("only `views`, `token`, `signal`, `watch` and `start`", "options", unknown);
-  if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
-  if (!["undefined", "string", "function"].includes(typeof token)) {
-    throw invalid("string or function", "token", typeof token);
-  }
-  return { views, token, signal, watch, start };
 }
 
 async function follow(engine: Engine, addresses: string[], { views, ...options }: ConnectOptions): Promise<Live> {
@@ -62,8 +56,10 @@ function addLiveMembers(engine: Engine, connection: Connection, token: ConnectOp
   const { notices } = engine;
   const methods: Omit<Live, keyof Engine | "state"> & Pick<Engine, "notices" | "free"> = {
     watch: (listener) => connection.watch(listener),
-    send: (command, options?: { signal?: AbortSignal | undefined }) =>
-      connection.send(command, { signal: options?.signal, login: currentLogin(token) }),
+    send: (command, options?: { signal?: AbortSignal | undefined }) => {
+      requireOptions(options, { signal: "AbortSignal or null" });
+      return connection.send(command, { signal: options?.signal, login: currentLogin(token) });
+    },
     notices: () => [...notices.call(engine), ...connection.notices()],
     serverPosition: (position) => connection.serverPosition(position),
     close: () => connection.close(),

@@ -1,6 +1,6 @@
 // `everview/devtools`: shows a running page in the dashboard. `devtools/README.md` explains the parts.
 
-import { coded } from "./border.js";
+import { coded, requireOptions } from "./border.js";
 import type { Everview } from "./client.js";
 import { DashboardButton } from "./devtools/button.js";
 import { InspectedPage } from "./devtools/inspected-page.js";
@@ -28,9 +28,10 @@ let stopLast: (() => void) | undefined;
  * @example
  * if (import.meta.env.DEV) inspect(db);
  */
-export function inspect(db: Everview, { dashboard = "/__everview/" }: InspectOptions = {}): () => void {
+export function inspect(db: Everview, options: InspectOptions = {}): () => void {
+  requireOptions(options, { dashboard: "string or URL" });
   if (typeof document === "undefined") return () => {};
-  const url = dashboardUrl(dashboard);
+  const url = dashboardUrl(options.dashboard ?? "/__everview/");
   stopLast?.();
   const page = new InspectedPage(db);
   let linked: { name: string; link: DashboardLink; window: Window } | undefined;

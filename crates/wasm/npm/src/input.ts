@@ -1,5 +1,5 @@
 import { takeValue } from "./app/take-value.js";
-import { type EventInput, type hasPlainTime, linesOf, takeEvent } from "./events.js";
+import { type EventInput, hasPlainTime, linesOf, takeEvent } from "./events.js";
 import type { AddOptions, InputForm } from "./messages/input.js";
 
 /** The bytes of a file, whole or as they come. */
@@ -17,16 +17,15 @@ export interface Parts {
 
 /**
  * Returns a copy of an input in parts that take little time each, since the program may change its own while they wait.
- * Until `isPlain` has loaded, the engine detects all forms.
  */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: AddOptions, isPlain?: typeof hasPlainTime): Parts {
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: AddOptions): Parts {
   const form = takeValue(options, "options");
   if (isBuffer(input)) return { first: new Uint8Array(input).slice(), form };
   if (ArrayBuffer.isView(input)) return { first: new Uint8Array(input.buffer, input.byteOffset, input.byteLength).slice(), form };
   if (input instanceof ReadableStream) return { first: "", rest: input, form };
   if (input instanceof Blob) return partsOf(input.stream(), options);
   const events = Array.from(isList(input) ? input : [input], takeEvent);
-  const ofLines = !options && isPlain && events.every(isPlain) ? "plain" : ({ format: "ndjson", ...form } as const);
+  const ofLines = !options && events.every(hasPlainTime) ? "plain" : ({ format: "ndjson", ...form } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events), form: ofLines };
   return { first: "", rest: events, form: ofLines };
 }

@@ -15,7 +15,7 @@ export type Remote<Target> = <Name extends keyof Target>(
 ) => Promise<Target[Name] extends (...values: never[]) => infer Answer ? Awaited<Answer> : never>;
 
 /** The properties of an error that cross the port, besides its code and message. */
-const DETAILS = ["field", "issues", "view", "column", "value", "isOutcomeUnknown"];
+const DETAILS = ["field", "issues", "view", "column", "value", "streams", "isOutcomeUnknown"];
 
 type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string; details: object });
 
@@ -101,13 +101,6 @@ export function serve<News, Name extends string>(
   };
 }
 
-/** Returns a copy of lists and plain objects. The proxies that Vue and Svelte make of them cannot be posted. */
-function withoutProxies(value: unknown): unknown {
-  if (Array.isArray(value)) return Array.from(value, withoutProxies);
-  if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, withoutProxies(part)]));
-}
-
 /** Returns a function that calls the methods of an object, and one that ends this. */
 export function remote<Target, News>(port: Port, take: (news: News) => void): [Remote<Target>, (error: Error) => void] {
   const waiting = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
@@ -128,11 +121,7 @@ export function remote<Target, News>(port: Port, take: (news: News) => void): [R
     new Promise((resolve, reject) => {
       if (ended) throw ended;
       last += 1;
-      try {
-        port.postMessage({ call: last, name, values });
-      } catch {
-        port.postMessage({ call: last, name, values: withoutProxies(values) });
-      }
+      port.postMessage({ call: last, name, values });
       waiting.set(last, { resolve, reject });
     });
   const end = (error: Error) => {

@@ -9,7 +9,7 @@ import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
 import { latestVersion, versionedType } from "./app/versions.js";
 import type { App, EventOf } from "./app.js";
-import { coded } from "./border.js";
+import { coded, type OptionKinds, requireKind, requireOptions } from "./border.js";
 import { type BuildOutput, bundler } from "./cli/build.js";
 import { loadInSandbox } from "./cli/check/sandbox.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
@@ -31,6 +31,12 @@ export interface TestLogin {
   /** The claims that rules get as `user.claims`. */
   claims?: Readonly<Record<string, unknown>>;
 }
+
+const TEST_LOGIN: OptionKinds<TestLogin> = {
+  role: '"user" or "viewer" or "writer" or "operator" or "admin"',
+  groups: "array",
+  claims: "object",
+};
 
 export interface TestOptions {
   /** The time at which the clock stands first. By default, it is the start of 2026 in UTC. */
@@ -101,6 +107,9 @@ export class TestApp<Module = Unknown> {
    * Throws `app-invalid` with the errors of `npx everview build`.
    */
   static async open<Module = Unknown>(file: string | URL, options: TestOptions = {}): Promise<TestApp<Module>> {
+    requireKind(file, "string or URL", "file");
+    requireOptions(options, { time: "string or Date", users: "object" });
+    for (const [name, login] of Object.entries(options.users ?? {})) requireOptions(login ?? null, TEST_LOGIN, name);
     const test = new TestApp<Module>(options);
     const logins = Object.values(test.#users);
     const claims = [...new Set(logins.flatMap((login) => Object.keys(login.claims ?? {})))];
@@ -123,6 +132,7 @@ export class TestApp<Module = Unknown> {
 
   /** Sets how the receiver of a reaction responds from now on. */
   respond(reaction: string, responder: Responder): void {
+    requireKind(responder, "function", "responder");
     if (!this.#app.reactions?.[reaction]?.post)
       throw coded("argument-invalid", `expected a reaction with \`post\`, found \`${reaction}\``);
     this.#node.responders.set(reaction, responder);
@@ -130,6 +140,7 @@ export class TestApp<Module = Unknown> {
 
   /** Replaces the module by another version. The log stays. */
   async release(file: string | URL): Promise<void> {
+    requireKind(file, "string or URL", "file");
     const built = await build(typeof file === "string" ? file : fileURLToPath(file.href));
     await this.#node.release(built.text);
     this.#app = loadInSandbox(built.text).app;
@@ -140,7 +151,9 @@ export class TestApp<Module = Unknown> {
   /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
-    const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
+    const all = (events as TestEvent<Unknown>[]).map((event) => {
+      requireOptions(event ?? null, { type: "string", stream: "string", data: "any" }, "event");
+      const { type, stream, data = {} } = event;
       if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, parseExact(dataJson(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
@@ -156,11 +169,15 @@ export class TestApp<Module = Unknown> {
 
   /** Returns the user with a name. */
   as(name: string): TestUser<Module> {
+    requireKind(name, "string", "name");
     const token = () => {
       const { role = this.#app.slices ? "user" : "writer", groups = [], claims } = this.#users[name] ?? {};
       return this.#node.issuer.token(name, role, { ...claims, groups });
     };
-    const send = (type: string, stream: string, data: unknown = {}, options?: { version: number }) => {
+    const send = async (type: string, stream: string, data: unknown = {}, options?: { version: number }) => {
+      requireKind(type, "string", "type");
+      requireKind(stream, "string", "stream");
+      requireOptions(options, { version: "number" });
       const version = options?.version ?? latestVersion(type, this.#app.conversions);
       return this.#send(versionedType(type, version), stream, data, token());
     };
@@ -178,6 +195,7 @@ export class TestApp<Module = Unknown> {
 
   /** Sets the clock. It stops at each deadline and retry on the way, so that work is done at its own time. */
   async setTime(time: Date | string): Promise<void> {
+    requireKind(time, "string or Date", "time");
     const target = new Date(time).getTime();
     if (Number.isNaN(target)) throw coded("argument-invalid", `expected a time, found ${time}`);
     await this.work();
@@ -190,7 +208,9 @@ export class TestApp<Module = Unknown> {
   }
 
   /** Moves the clock on. */
-  advance({ days = 0, hours = 0, minutes = 0, seconds = 0 }): Promise<void> {
+  async advance(by: { [Unit in "days" | "hours" | "minutes" | "seconds"]?: number | undefined }): Promise<void> {
+    requireOptions(by ?? null, { days: "number", hours: "number", minutes: "number", seconds: "number" }, "by");
+    const { days = 0, hours = 0, minutes = 0, seconds = 0 } = by;
     return this.setTime(new Date(this.#time.getTime() + 1_000 * (seconds + 60 * (minutes + 60 * (hours + 24 * days)))));
   }
 

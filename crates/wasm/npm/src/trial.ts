@@ -2,7 +2,7 @@
 
 /// <reference path="./meta.d.ts" />
 
-import { coded } from "./border.js";
+import { coded, requireKind, requireOptions } from "./border.js";
 
 declare const process: { env: { NODE_ENV?: string } };
 
@@ -24,6 +24,8 @@ export interface TrialOptions {
  * ```
  */
 export function trialToken(user: string, options: TrialOptions = {}): () => Promise<string> {
+  requireKind(user, "string", "user");
+  requireOptions(options, { node: "string", role: "string" });
   const { node = "/everview", role } = options;
   if (isProduction()) {
     throw coded("trial-unavailable", "a production build has no trial users: give `follow` the token of your login");

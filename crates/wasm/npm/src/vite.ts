@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 
+import { type OptionKinds, requireOptions } from "./border.js";
 import { sendDashboardFile } from "./cli/dashboard.js";
 import { NODE_FOLDER } from "./cli/dev/folder.js";
 import type { DevOptions } from "./cli/dev/options.js";
@@ -15,6 +16,15 @@ import { SharedSession } from "./cli/dev/shared-session.js";
 export type { DevOptions, SetupNode } from "./cli/dev/options.js";
 
 const DASHBOARD_PATH = "/__everview/";
+
+const DEV_OPTIONS: OptionKinds<DevOptions> = {
+  app: "string",
+  port: "number",
+  access: "string",
+  allowWebhooks: "array",
+  source: "string",
+  setup: "function",
+};
 
 const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 
@@ -27,6 +37,7 @@ const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\
  * ```
  */
 export function everview(options: DevOptions = {}): Plugin {
+  requireOptions(options, DEV_OPTIONS);
   let isProduction = true;
 
   async function attach(server: ViteDevServer | PreviewServer): Promise<void> {

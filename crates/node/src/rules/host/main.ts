@@ -51,8 +51,9 @@ function check(app: App) {
   if (app === null || typeof app !== "object") {
     throw new TypeError("expected the application as the default export: `export default defineApp({ … })`");
   }
-  const unknown = Object.keys(app).find((part) => !APP_PARTS.includes(part) && !SKIPPED_PARTS.includes(part));
-  if (unknown !== undefined) throw new TypeError(`expected only ${APP_PARTS.join(", ")}, found \`${unknown}\``);
+  const known = Object.keys(APP_PARTS);
+  const unknown = Object.keys(app).find((part) => !known.includes(part) && !SKIPPED_PARTS.includes(part));
+  if (unknown !== undefined) throw new TypeError(`expected only ${known.join(", ")}, found \`${unknown}\``);
   const { views = {}, commands, deciders = [] } = app;
   if (typeof views !== "object") throw new TypeError(`expected an object for \`views\`, found ${typeof views}`);
   if (!Array.isArray(deciders)) throw new TypeError(`expected a list of deciders, found ${typeof deciders}`);

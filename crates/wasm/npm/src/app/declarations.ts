@@ -2,21 +2,22 @@
 
 import { type Conversions, latestVersion, plainType, versionedTypes } from "./versions.js";
 
-export const APP_PARTS = [
-  "views",
-  "upcasters",
-  "slices",
-  "commands",
-  "deciders",
-  "reactions",
-  "writes",
-  "critical",
-  "events",
-  "conversions",
-  "tables",
-  "eventTables",
-  "strict",
-];
+/** The kinds of the parts, as `requireOptions` takes them. */
+export const APP_PARTS = {
+  views: "object or string",
+  upcasters: "object",
+  slices: "object",
+  commands: "object",
+  deciders: "array",
+  reactions: "object",
+  writes: "object",
+  critical: "array",
+  events: "object",
+  conversions: "object",
+  tables: "object",
+  eventTables: "object",
+  strict: "boolean",
+};
 
 interface Declarations {
   views?: unknown;

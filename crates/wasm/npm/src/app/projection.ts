@@ -1,6 +1,6 @@
 // Describes a reducer as a view. `host/projection.ts` runs it.
 
-import { coded } from "../border.js";
+import { coded, requireKind, requireOptions } from "../border.js";
 import type { Handler, ProjectedEvent } from "../exports.js";
 import type { Fixed, Keys, Unknown } from "./typing.js";
 
@@ -72,29 +72,24 @@ export function projection<
 >(
   options: ProjectionOptions<First, State, Event, Key, Column> & (null extends State ? unknown : { initial: unknown }),
 ): Projection<RowOfState<NonNullable<State>, Key>, Fixed<Column>, Event["type"]> {
-  if (Object(options) !== options) refuse("an object", options);
-  const { key, evolve, initial, events, columns = [], ...others } = options;
-  for (const name of Object.keys(others)) refuse("only key, evolve, initial, events and columns", name);
-  for (const [name, code] of Object.entries({ key, evolve, ...(initial !== undefined && { initial }) })) {
-    if (typeof code !== "function") refuse(`a function as \`${name}\``, typeof code);
-  }
-  for (const [name, list] of Object.entries({ events: events ?? [], columns })) {
-    const isValid = Array.isArray(list) && list.every((entry) => typeof entry === "string");
-    if (!isValid) refuse(`a list of names as \`${name}\``, list);
-  }
+  const kinds = { key: "function", evolve: "function", initial: "function", events: "array", columns: "array" };
+  requireOptions(options ?? null, kinds);
+  const { key, evolve, initial, events, columns = [] } = options;
+  requireKind(key, "function", "key");
+  requireKind(evolve, "function", "evolve");
+  for (const type of events ?? []) requireKind(type, "string", "events");
+  for (const column of columns) requireKind(column, "string", "columns");
   return {
     key: ["id"],
     columns: columns.filter((column) => column !== "id") as never,
     events: events ?? "*",
-    project: () => refuse("`Everview.open`", "Engine"),
+    project: () => {
+      throw coded("argument-invalid", "expected `Everview.open` for `projection`, found `Engine`");
+    },
     "~reducer": { key, evolve, initial } as Reducer,
   };
 }
 
 export function isProjection(view: unknown): view is Projection {
   return "~reducer" in Object(view);
-}
-
-function refuse(expected: string, found: unknown): never {
-  throw coded("argument-invalid", `expected ${expected} for \`projection\`, found \`${found}\``);
 }

@@ -7,11 +7,11 @@ import type { Everview, SendOptions } from "../client.js";
 import { newId } from "../events.js";
 import type { PendingCommand } from "../messages/offline-state.js";
 import { withTexts } from "../messages/table.js";
+import type { EngineLink } from "../page/engine-link.js";
 import type { LiveQueries } from "../query/live-queries.js";
-import type { Running } from "../start.js";
 import type { PageCommand, PageMessage } from "./messages.js";
 
-type Parts = [engine: Running, queries: LiveQueries["all"], app: App | undefined];
+type Parts = [engine: EngineLink, queries: LiveQueries["all"], app: App | undefined];
 
 /** The position of the last confirmed event of a log, and the lines of the events after it. */
 export interface LogEnd {
@@ -29,7 +29,7 @@ const COMMAND_EVENT_ID = /^command\/(?:.*·)?(.*)\/\d+$/;
 
 export class InspectedPage {
   readonly db: Everview;
-  readonly engine: Running;
+  readonly engine: EngineLink;
   readonly app: App | undefined;
   #queries: LiveQueries["all"];
   /** The commands whose `send` has thrown. `db.rejected` has only those for which nobody waited. */

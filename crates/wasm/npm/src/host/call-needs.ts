@@ -28,7 +28,7 @@ export const CALL_NEEDS: Record<keyof HostCalls, CallNeeds> = {
   keep: {},
   openLocal: {},
   follow: { past: "stored" },
-  define: { past: "all" },
+  define: { earlierCommands: true, past: "all" },
   save: {},
 
   watch: {},

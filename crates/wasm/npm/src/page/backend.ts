@@ -4,7 +4,7 @@ import { coded, type OptionKinds, requireKind, requireOptions } from "../border.
 import type { EventInput } from "../events.js";
 import type { Signal } from "../exports.js";
 import type { BackendRequest, BackendResponse, BackendSettings, SentCommand } from "../messages/backend.js";
-import type { BackendCaller } from "./backend-caller.js";
+import type { BackendCaller } from "./loaded/backend-caller.js";
 
 /** A place in the backend's order of events. Everview only stores it and passes it back. */
 export type BackendCursor = string | number;

@@ -1,112 +1,124 @@
-// Joins the parts of an `Everview` on the page, starts its engine, and ends both.
+// Joins the parts of an `Everview` that its first rows and early commands need, loads its engine, and ends both.
 
-import { AppUsage } from "../app/outdated.js";
-import type { App } from "../app.js";
+import { takeValue } from "../app/take-value.js";
 import { coded, requireOptions } from "../border.js";
+import { type Definitions, definitionsOf } from "../definitions.js";
 import { noteOpening } from "../keep/forget.js";
 import { CommandHandover } from "../keep/handover.js";
+import { type LiveQuery, waitingQuery } from "../live.js";
+import type { AddOptions } from "../messages/input.js";
+import type { Added } from "../messages/news.js";
+import { isPlainObject } from "../messages/share-value.js";
 import { initialRowsOf } from "../query/initial-rows.js";
 import { LiveQueries } from "../query/live-queries.js";
-import { type Running, start } from "../start.js";
+import { requireQuery } from "../query/query.js";
+import { loadEngine, type PageSide } from "../start.js";
 import { developmentWarnings } from "../warnings.js";
 import { ClientState } from "./client-state.js";
 import { CommandSender } from "./command-sender.js";
 import { EngineLink } from "./engine-link.js";
-import { type EnginePlan, planOf } from "./engine-plan.js";
 import { Following } from "./following.js";
-import { InputSender } from "./input-sender.js";
-import { lazyEngine } from "./lazy-engine.js";
+import type { Input } from "./loaded/input-sender.js";
+import type { AnyQuery } from "./loaded/reads.js";
 import { OPEN_OPTIONS, type OpenOptions, takeKeep } from "./options.js";
-import { Reads } from "./reads.js";
 import { PageStore } from "./store.js";
-import { WriteQueue } from "./write-queue.js";
+
+/** The timeout for an animation frame, which a hidden page never gets. */
+const FRAME_MS = 100;
 
 export class ClientParts {
-  readonly app: App | undefined;
-  readonly isLocal: boolean;
+  readonly options: OpenOptions;
+  /** The definitions as they were given. The engine gets them with the versions that their upcasters imply. */
+  readonly definitions: Definitions;
   readonly link: EngineLink = new EngineLink(() => this.state.told.connection?.problem);
-  readonly writes = new WriteQueue();
   readonly handover = new CommandHandover(() => this.state.listeners.call());
   readonly commands: CommandSender = new CommandSender(this);
-  readonly warnings = developmentWarnings(() => this.ignored());
+  readonly following: Following = new Following(this);
+  readonly warnings = developmentWarnings(() => this.link.run((loaded) => loaded.ignored()));
   readonly state: ClientState;
-  readonly reads: Reads;
-  readonly inputs: InputSender;
-  readonly following: Following;
   readonly store: PageStore | undefined;
-  #isLocal: boolean;
+  /** Present before the engine sends its first message. */
+  #pageSide!: PageSide;
 
-  private constructor(options: OpenOptions, { definitions }: EnginePlan) {
-    const { app, keep, rows, local = false } = options;
-    const { link, handover } = this;
+  /** Throws `argument-invalid`. */
+  constructor(options: OpenOptions) {
+    requireOptions(options, OPEN_OPTIONS);
+    const { app, rows, local } = options;
+    if (app && (options.views ?? options.upcasters ?? options.deciders))
+      throw coded("argument-invalid", "expected either `app`, or `views`, `upcasters` and `deciders`");
+    if (app && "default" in app && !app.views)
+      throw coded("argument-invalid", "expected an application for `app`, found a module: pass its `default` export");
+    const keep = options.keep && takeKeep(options.keep);
+    const { views, upcasters } = app ?? options;
+    const definitions = definitionsOf(views, upcasters, app?.tables);
     const rendered = rows && initialRowsOf(rows);
     if (keep !== undefined) noteOpening(keep);
-    this.app = app;
-    this.isLocal = local;
-    this.#isLocal = local;
-    if (keep && !local) this.store = new PageStore(keep, definitions.text ?? "", link, handover);
+    this.options = { ...options, keep };
+    this.definitions = definitions;
+    if (keep && !local) this.store = new PageStore(keep, definitions.text ?? "", () => this.#pageSide, this.handover);
     const hasViews = definitions.text !== undefined || definitions.projectors.length > 0;
-    const queries = new LiveQueries(hasViews, rendered, this.store?.rows);
-    this.state = new ClientState(queries, new AppUsage(Object.keys(app?.views ?? {})));
-    this.reads = new Reads(link, this.state);
-    this.inputs = new InputSender(link, this.writes, local);
-    this.following = new Following(link, queries, handover, options);
+    this.state = new ClientState(new LiveQueries(hasViews, rendered, this.store?.rows));
   }
 
   /** If there may be first rows, this resolves before the engine has loaded. */
-  static async open(given: OpenOptions): Promise<ClientParts> {
-    requireOptions(given, OPEN_OPTIONS);
-    const options = { ...given, keep: given.keep && takeKeep(given.keep) };
-    const plan = planOf(options);
-    const parts = new ClientParts(options, plan);
-    const cache = parts.store?.rows;
-    const begin = () => parts.#start(options, plan);
+  async open(): Promise<void> {
+    const { link, store, options } = this;
+    if (!store && !options.rows) return this.#load();
+    const fail = (error: Error) => {
+      if (!link.ended) this.#end(error.message);
+      link.end(error);
+    };
     // A worker of the program is running already, and its errors must not be missed.
-    const isNow = typeof plan.worker === "object";
-    const isLazy = options.rows ?? cache;
-    parts.link.engine = isLazy ? lazyEngine(begin, isNow, ({ message }) => parts.#end(message)) : await begin();
-    await cache?.ready();
-    if (cache) parts.link.tell("notePage", "wake");
-    return parts;
+    if (typeof options.worker === "object") this.#load().catch(fail);
+    else
+      link.load = () =>
+        void painted()
+          .then(() => this.#load())
+          .catch(fail);
+    if (!store) return;
+    await store.rows.ready();
+    this.following.notePage("wake");
   }
 
-  define(text: string): Promise<void> {
-    // The next visit opens with the first definitions, which later rows may not fit.
-    this.state.queries.stopKeeping();
-    const write = () => this.link.call("define", text);
-    // With a local log, it waits in the engine until the earlier writes are stored.
-    return this.writes.run(this.#isLocal ? () => this.writes.hold(write()) : write);
+  live(given: AnyQuery | null | undefined): LiveQuery<unknown> {
+    if (!given) return waitingQuery();
+    const { dates = [], ...query } = requireQuery(given);
+    const { link, state } = this;
+    const number = link.nextNumber();
+    const unwatch = () => link.runIfLoaded(({ call }) => call("unwatch", number)).catch(() => undefined);
+    const live = state.queries.open(number, query, dates, unwatch);
+    // Its errors come with its rows.
+    link.runIfLoaded(({ reads }) => reads.watch(number, query)).catch((error) => state.queries.fail(number, error));
+    return live;
   }
 
-  async ignored(): Promise<string[]> {
-    return [...(await this.link.call("ignored")), ...this.link.pageSide.versionNotices(this.app)];
+  add(given: Input, options: AddOptions | undefined): Promise<Added> {
+    // The program may change its objects while the engine loads.
+    const mustCopy = !this.link.loaded && (Array.isArray(given) || isPlainObject(given));
+    const input = mustCopy ? takeValue(given, "events") : given;
+    return this.link.run(({ inputs }) => inputs.add(input, options));
   }
 
   close(): void {
     this.warnings?.end();
     this.following.close();
     this.store?.close();
-    // The writes that wait in the queue then find the engine ended.
-    for (const part of [this.link.engine, this.inputs]) part.end(coded("closed", "this Everview was closed"));
+    this.link.end(coded("closed", "this Everview was closed"));
     this.state.queries.stopKeeping();
     if (this.state.told.connection) this.#end(undefined);
   }
 
-  async #start(options: OpenOptions, { definitions, deciders, worker }: EnginePlan): Promise<Running> {
-    const { app, local } = options;
-    const engine = await start(worker, (news) => engine.pageSide.takeNews(this, engine, news));
-    this.link.pageSide = engine.pageSide;
-    try {
-      await engine.call("open", definitions, deciders);
-      engine.pageSide.requireKnownNames(app);
-      if (local) await engine.pageSide.openLocalLog(engine, options);
-      else await this.store?.shareWith(engine);
-    } catch (error) {
-      engine.end(error as Error);
-      throw error;
-    }
+  async #load(): Promise<void> {
+    const { app, deciders, worker = true } = this.options;
+    // Functions cannot be passed to a worker. Only one of the program can import those of an application.
+    const hasFunctions = this.definitions.projectors.length > 0 || (app?.deciders ?? deciders)?.length;
+    const [pageSide, sources] = await loadEngine(
+      (!hasFunctions || Boolean(app && typeof worker === "object")) && worker,
+    );
+    this.#pageSide = pageSide;
+    const loaded = await pageSide.LoadedClient.open(this, sources);
     await this.handover.finish();
-    return engine;
+    this.link.connect(loaded);
   }
 
   /** Tells that there is no engine, and so no connection. */
@@ -114,4 +126,13 @@ export class ClientParts {
     void this.handover.end();
     this.state.take({ ...this.state.told, connection: { status: "closed", problem } }, []);
   }
+}
+
+/** Resolves when a page has been painted, since unpacking the engine would delay that. */
+function painted(): Promise<void> {
+  return new Promise((resolve) => {
+    if (!globalThis.document || !globalThis.requestAnimationFrame) return resolve();
+    setTimeout(resolve, FRAME_MS);
+    requestAnimationFrame(() => setTimeout(resolve));
+  });
 }

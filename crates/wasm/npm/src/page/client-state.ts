@@ -1,6 +1,5 @@
 // The state of an `Everview`, as the news of its engine has told it.
 
-import type { AppUsage } from "../app/outdated.js";
 import { Listeners } from "../listeners.js";
 import type { News } from "../messages/news.js";
 import type { OfflineState } from "../messages/offline-state.js";
@@ -11,11 +10,9 @@ export class ClientState {
   keeping: OfflineState = { pending: [], queued: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
   readonly listeners = new Listeners();
   readonly queries: LiveQueries;
-  readonly usage: AppUsage;
 
-  constructor(queries: LiveQueries, usage: AppUsage) {
+  constructor(queries: LiveQueries) {
     this.queries = queries;
-    this.usage = usage;
   }
 
   /** Updates the state and all queries, and only then calls the listeners of what has changed. */

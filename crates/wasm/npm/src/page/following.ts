@@ -3,8 +3,7 @@
 import { coded, requireOptions } from "../border.js";
 import type { Token } from "../browser/login.js";
 import { watchPage } from "../browser/page.js";
-import type { CommandHandover } from "../keep/handover.js";
-import type { LiveQueries } from "../query/live-queries.js";
+import type { PageChange } from "../messages/calls.js";
 import {
   addressOf,
   BACKEND_OPTIONS,
@@ -13,45 +12,43 @@ import {
   type FollowTarget,
   isBackend,
 } from "./backend.js";
-import type { EngineLink } from "./engine-link.js";
-import { FOLLOW_OPTIONS, type FollowOptions, type OpenOptions } from "./options.js";
+import type { ClientParts } from "./client-parts.js";
+import { FOLLOW_OPTIONS, type FollowOptions } from "./options.js";
 
 export class Following {
   token: Token | undefined;
   backend: FollowedBackend | undefined;
-  #link: EngineLink;
-  #queries: LiveQueries;
-  #handover: CommandHandover;
-  #opened: Pick<OpenOptions, "keep" | "local">;
+  #client: ClientParts;
   #unwatchPage: (() => void) | undefined;
 
-  constructor(link: EngineLink, queries: LiveQueries, handover: CommandHandover, opened: OpenOptions) {
-    this.#link = link;
-    this.#queries = queries;
-    this.#handover = handover;
-    this.#opened = opened;
+  constructor(client: ClientParts) {
+    this.#client = client;
   }
+
+  readonly notePage = (change: PageChange): void =>
+    void this.#client.link.call("notePage", change).catch(() => undefined);
 
   async follow(target: FollowTarget, options: FollowOptions & BackendOptions): Promise<void> {
     requireOptions(options, isBackend(target) ? BACKEND_OPTIONS : FOLLOW_OPTIONS);
-    if (this.#opened.local)
+    const { link, handover, state, store } = this.#client;
+    if (this.#client.options.local)
       throw coded("follow-refused", "a local log does not sync: open without `local` to follow a server");
     const { token, signal, start } = options;
-    const { call, tell } = this.#link;
     const address = addressOf(target);
-    await this.#link.during(signal, async (wait) => {
+    await link.during(signal, async (wait) => {
       const backend = isBackend(target)
-        ? new FollowedBackend(wait, target, options, (response) => call("giveBackendResponse", response))
+        ? new FollowedBackend(wait, target, options, (response) => link.call("giveBackendResponse", response))
         : undefined;
-      this.#unwatchPage ??= watchPage((change) => tell("notePage", change));
+      this.#unwatchPage ??= watchPage(this.notePage);
       this.backend?.close();
       this.backend = backend;
       this.token = token;
-      this.#handover.follow([address].flat());
-      const loading = call("follow", wait, address, typeof token === "function" || token, start, backend?.settings);
-      await this.#queries.follow(address, loading);
+      handover.follow([address].flat());
+      const posted = typeof token === "function" || token;
+      const loading = link.run(({ call }) => call("follow", wait, address, posted, start, backend?.settings), wait);
+      await state.queries.follow(address, loading);
       // Storing a long log takes as long as loading it, so the rows show first.
-      if (this.#opened.keep) await call("save");
+      if (store) await link.call("save");
     });
   }
 

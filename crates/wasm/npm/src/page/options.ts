@@ -6,7 +6,6 @@ import type { Token } from "../browser/login.js";
 import type { Upcasters, Views } from "../definitions.js";
 import type { Decider, Signal } from "../exports.js";
 import type { SentCommand } from "../messages/backend.js";
-import type { AddOptions } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Expected } from "../messages/news.js";
 import type { PageWorker } from "../platform.js";
@@ -98,16 +97,6 @@ export const SEND_OPTIONS: OptionKinds<PostOptions> = {
 };
 
 export const EXPECTED_EVENT: OptionKinds<Expected> = { type: "string", stream: "string", data: "any" };
-
-/** The engine checks their values. */
-export const ADD_OPTIONS: OptionKinds<AddOptions> = {
-  name: "string",
-  format: "string",
-  mapping: "object",
-  timeFormat: "string",
-  decimalMark: "string",
-  skipRefused: "boolean",
-};
 
 export interface ForgetOptions {
   /** True to also delete the commands that no server has confirmed. Ask the user first. */

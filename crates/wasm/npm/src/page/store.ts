@@ -3,39 +3,25 @@
 import { EncryptedStore, placeOf } from "../keep/encrypted-store.js";
 import { noteClosing } from "../keep/forget.js";
 import type { CommandHandover } from "../keep/handover.js";
-import { unsentCount } from "../keep/unsent-count.js";
 import type { Keep } from "../messages/keep-option.js";
 import { RowCache } from "../query/row-cache.js";
-import type { Running } from "../start.js";
-import type { EngineLink } from "./engine-link.js";
+import type { PageSide } from "../start.js";
 
 export class PageStore {
   readonly rows: RowCache;
   /** True once `forget` has deleted the storage. An engine that loads later must not create it again. */
-  #isForgotten = false;
-  #keep: Keep;
+  isForgotten = false;
   #store: Promise<EncryptedStore>;
   #handover: CommandHandover;
 
   /** Rows are kept for the text of some definitions. */
-  constructor(keep: Keep, definitions: string, link: EngineLink, handover: CommandHandover) {
+  constructor(keep: Keep, definitions: string, pageSide: () => PageSide, handover: CommandHandover) {
     this.#store = EncryptedStore.open(keep, (error) => {
-      this.#isForgotten = "code" in error && error.code === "keep-forgotten";
+      this.isForgotten = "code" in error && error.code === "keep-forgotten";
     });
-    this.rows = new RowCache(this.#store, definitions, () => link.pageSide);
-    this.#keep = keep;
+    this.rows = new RowCache(this.#store, definitions, pageSide);
     this.#handover = handover;
     handover.keep(placeOf(keep).user, this.#store);
-  }
-
-  /** Lets an engine open the storage too. */
-  async shareWith({ call }: Running): Promise<void> {
-    await call("keep", this.#keep, await unsentCount(this.#keep), this.#isForgotten);
-  }
-
-  /** Notes how many commands the next visit has to find. */
-  noteUnsent(count: number): void {
-    void unsentCount(this.#keep, count);
   }
 
   /** Closes the storage after the last writes, for which `forget` waits. */

@@ -1,6 +1,5 @@
 // The live queries of an `Everview`. It decides when the engine's results replace their initial rows.
 
-import { mayReadView } from "../app/outdated.js";
 import { LiveRows, type Standing } from "../live.js";
 import type { Watch } from "../messages/change.js";
 import type { News } from "../messages/news.js";
@@ -20,7 +19,10 @@ export type EngineState = Pick<
   | "lacksLatest"
   | "outdatedViews"
   | "laterViews"
->;
+> & {
+  /** Returns true if a query may read one of the outdated views. */
+  isOutdated?(asked: Asked): boolean | undefined;
+};
 
 /** The state before an engine has told any. */
 export const NO_EVENTS: EngineState = {
@@ -189,9 +191,9 @@ export class LiveQueries {
   }
 
   #standing({ asked, first }: OpenQuery, isLive: boolean): Standing {
-    const { hasOldViews, lacksLatest, outdatedViews } = this.#state;
+    const { hasOldViews, lacksLatest, isOutdated } = this.#state;
     if (isLive && lacksLatest) return "stale";
-    if (isLive) return hasOldViews || outdatedViews?.some((view) => mayReadView(asked, view)) ? "stale" : "current";
+    if (isLive) return hasOldViews || isOutdated?.(asked) ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";
     return this.#isBehind(first) ? "held" : "stale";

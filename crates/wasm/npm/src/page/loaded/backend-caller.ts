@@ -1,11 +1,11 @@
 // Calls the functions of a program's own backend. They stay on the page, since a function cannot be posted to a worker.
 // The engine decides when each is called and for how long, and checks the pages of events.
 
-import { exactJson } from "../app/exact-json.js";
-import { takeValue } from "../app/take-value.js";
-import { markText } from "../events.js";
-import type { BackendRequest, BackendResponse } from "../messages/backend.js";
-import type { FollowedBackend } from "./backend.js";
+import { exactJson } from "../../app/exact-json.js";
+import { takeValue } from "../../app/take-value.js";
+import { markText } from "../../events.js";
+import type { BackendRequest, BackendResponse } from "../../messages/backend.js";
+import type { FollowedBackend } from "../backend.js";
 
 const NAMES = ["id", "cursor", "source", "subject", "commandKey"];
 

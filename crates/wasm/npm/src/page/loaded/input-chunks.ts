@@ -1,10 +1,10 @@
 // Passes a stream or a long array to an engine in chunks. A page needs this only once its engine runs.
 
-import { type EventInput, linesOf } from "../events.js";
-import { AT_ONCE } from "../input.js";
-import type { InputForm } from "../messages/input.js";
-import type { Added } from "../messages/news.js";
-import type { Running } from "../start.js";
+import { type EventInput, linesOf } from "../../events.js";
+import { AT_ONCE } from "../../input.js";
+import type { InputForm } from "../../messages/input.js";
+import type { Added } from "../../messages/news.js";
+import type { Running } from "./running.js";
 
 export async function sendChunks(
   call: Running["call"],

@@ -3,7 +3,7 @@
 // The port and the engine keep the order of single messages. So a write goes out at once, unless an earlier one takes
 // several messages, as a long input does, and holds the queue meanwhile.
 
-import { abortedError } from "./abortable.js";
+import { abortedError } from "../abortable.js";
 
 interface WaitingWrite {
   /** The key, if it is a command. */

@@ -1,8 +1,8 @@
 // Tells the releases of a local application apart.
 
-import { describe } from "../app/json-schema.js";
-import { nameOf } from "../keep/encrypted-store.js";
-import type { OpenOptions } from "./options.js";
+import { describe } from "../../app/json-schema.js";
+import { nameOf } from "../../keep/encrypted-store.js";
+import type { OpenOptions } from "../options.js";
 
 /** Returns a digest of all that writes and reads events, with the text of its functions. */
 export function releaseDigest({ app, ...given }: OpenOptions): Promise<string> {

@@ -1,11 +1,11 @@
 // The page's side of a local log.
 
-import { coded } from "../border.js";
-import { placeOf } from "../keep/encrypted-store.js";
-import type { Keep } from "../messages/keep-option.js";
-import type { Running } from "../start.js";
-import type { OpenOptions } from "./options.js";
+import { coded } from "../../border.js";
+import { placeOf } from "../../keep/encrypted-store.js";
+import type { Keep } from "../../messages/keep-option.js";
+import type { OpenOptions } from "../options.js";
 import { releaseDigest } from "./release-digest.js";
+import type { Running } from "./running.js";
 
 /** Lets an engine read its local log. */
 export async function openLocalLog({ call }: Running, options: OpenOptions): Promise<void> {
@@ -14,7 +14,7 @@ export async function openLocalLog({ call }: Running, options: OpenOptions): Pro
   const persistence = keep === undefined ? undefined : requestPersistence(keep);
   // Without Web Crypto, the storage says why it cannot be used.
   const release = keep !== undefined && globalThis.crypto?.subtle ? await releaseDigest(options) : "";
-  const opening = call("openLocal", keep, app?.critical ?? [], release);
+  const opening = call("openLocal", keep, [...(app?.critical ?? [])], release);
   // Firefox asks the user, who may never respond.
   persistence?.then((isGranted) => call("notePersistence", isGranted)).catch(() => undefined);
   await opening;
