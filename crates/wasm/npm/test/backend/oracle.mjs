@@ -98,6 +98,7 @@ async function runLives(backend, launch, { name, random, count }) {
         const target = `${name}.${number}.${life.calls.length + at - 1}`;
         return { id, kind, wait: waitOf(random), name: `name-${2 * number + random(3)}`, target };
       });
+      for (const [at, call] of calls.entries()) call.isTarget = calls[at + 1]?.kind === "withdraw";
       life.calls.push(...calls);
       await tab.run(calls, isLast ? deathOf(random, 2 * calls.length) : {});
     }
@@ -109,20 +110,17 @@ async function runLives(backend, launch, { name, random, count }) {
 /** Checks what one tab was told and has shown in all its lives. `listed` has the streams of its last `db.rejected`. */
 function checkLives(lives, backend, listed) {
   const decisions = [...backend.decisions.values()];
-  const withdrawn = lives.flatMap(({ calls }) =>
-    calls.flatMap(({ kind, target }) => (kind === "withdraw" ? target : [])),
-  );
   const places = [];
   for (const [number, { tab, calls, diedAt }] of lives.entries()) {
     let missing;
-    for (const { id, kind, result, message, isQueued } of calls.filter(({ kind }) => kind !== "withdraw")) {
+    for (const { id, kind, result, message, isQueued, isTarget } of calls.filter(({ kind }) => kind !== "withdraw")) {
       const [decision, ...others] = decisions.filter(({ stream }) => stream === id);
       assert.deepEqual(others, [], `${id} was pushed with several keys`);
       for (const attempt of decision?.attempts ?? []) {
         assert.deepEqual(attempt, decision.attempts[0], `the attempts of ${id} differ`);
         if (kind === "send") assert.deepEqual(attempt.data, { all: [1, 2] }, `${id} has lost its data`);
       }
-      if (result === "aborted" && withdrawn.includes(id)) assert.equal(message, "the command was withdrawn");
+      if (result === "aborted" && isTarget) assert.equal(message, "the command was withdrawn");
       else if (result)
         assert.equal(result, decision && (decision.rejected ? "command-rejected" : "recorded"), `${id}: ${message}`);
       const sums = tab.shown.map((rows) => rows[id]);
@@ -130,7 +128,7 @@ function checkLives(lives, backend, listed) {
         sums.every((sum) => sum === undefined || sum === SUMS[kind]),
         `${id} has shown the sums ${sums}`,
       );
-      if (withdrawn.includes(id)) continue;
+      if (isTarget) continue;
 
       const firstShown = sums.indexOf(SUMS[kind]);
       assert.ok(decision || (firstShown < 0 && !isQueued), `${id} has shown or was queued, and was lost in a kill`);

@@ -168,7 +168,8 @@ export async function runLocalTabs(context, launchers, { seed, rounds, killEvery
       for (const tab of tabs) tab.shown = tab.shown.slice(-1);
       await Promise.all(tabs.map((tab, at) => tab.run(turns[at].calls, turns[at])));
       for (const [at, { shown }] of tabs.entries()) turns[at].shown = shown;
-      if (victim !== undefined) await (tabs[victim] = new RemoteTab(launchers[victim])).opened();
+      if (victim !== undefined) tabs[victim] = new RemoteTab(launchers[victim]);
+      await tabs[victim]?.opened();
 
       const states = await Promise.all(tabs.map((tab) => tab.state()));
       [{ file }] = states;

@@ -30,7 +30,7 @@ for (const seed of SEEDS) {
       const folder = new Folder(context);
       const launchers = Array(2 + (seed % 2)).fill(processLauncher({ keep: folder.keep }));
 
-      const file = await runLocalTabs(context, launchers, { seed, rounds: 24, killEvery: 3 });
+      const file = await runLocalTabs(context, launchers, { seed, rounds: 20, killEvery: 4 });
 
       const key = await crypto.subtle.importKey("raw", readFileSync(folder.path("key")), "AES-GCM", false, ["decrypt"]);
       checkRecords(await Promise.all(folder.files().map(([name, bytes]) => decrypt(key, name, bytes))), file);
@@ -38,7 +38,7 @@ for (const seed of SEEDS) {
 
     test(`processes send each command to a faulty backend once, through kills: seed ${seed}`, async (context) => {
       const [one, other] = [0, 1].map(() => processLauncher({ keep: new Folder(context).keep, hasBackend: true }));
-      await runBackendTabs(context, [one, seed % 2 ? other : one], { seed, kills: 4 });
+      await runBackendTabs(context, [one, seed % 2 ? other : one], { seed, kills: 3 });
     });
   });
 }

@@ -23,13 +23,14 @@ function slowFile(lines) {
 }
 
 /** Makes a call. `id` is the stream of a command's events. */
-function perform(db, { kind, id, name, events, lines, target }, onQueued) {
+function perform(db, { kind, id, name, events, lines, target, isTarget }, onQueued) {
+  const options = isTarget ? { onQueued, key: id } : { onQueued };
   switch (kind) {
     case "take":
-      return db.send("Take", id, { name }, { onQueued });
+      return db.send("Take", id, { name }, options);
     case "send": {
       const form = { all: [1, 2] };
-      const sent = db.send("Add", id, form, { onQueued });
+      const sent = db.send("Add", id, form, options);
       // A form is cleared after its `send`.
       form.all.length = 0;
       return sent;
@@ -39,7 +40,7 @@ function perform(db, { kind, id, name, events, lines, target }, onQueued) {
     case "import":
       return db.add(slowFile(lines)).then(({ accepted }) => accepted);
     case "withdraw":
-      return db.withdraw(db.pending.find(({ stream }) => stream === target)?.key ?? target);
+      return db.withdraw(target);
     default:
       return db[kind]();
   }
