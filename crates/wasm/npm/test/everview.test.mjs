@@ -223,7 +223,7 @@ test("what a command will cause shows at once, until the server has decided", as
   const shop = await opened(context);
   const live = shop.live({ view: "orders" });
   await shop.add(placed("a", 1));
-  const expect = placed("a", 2);
+  const expect = { type: "OrderPlaced", data: { cents: 2 } };
   let answer;
   const post = (command) => new Promise((resolve, reject) => (answer = { command, resolve, reject }));
   const begin = async () => {

@@ -60,14 +60,15 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
       await addBatch();
       check(log);
       // No event of a batch has such data, so none confirms it.
-      const expect = added(`c-${below(30)}`, 1e6 + step);
+      const guess = added(`c-${below(30)}`, 1e6 + step);
       const post = async () => {
-        check([...log, expect]);
+        check([...log, guess]);
         await addBatch();
-        check([...log, expect]);
+        check([...log, guess]);
         throw new Error("refused");
       };
-      await assert.rejects(db.send("Guess", expect.subject, {}, { expect, post }), { message: "refused" });
+      const { subject, ...expect } = guess;
+      await assert.rejects(db.send("Guess", subject, {}, { expect, post }), { message: "refused" });
       check(log);
       await checkPast(db, live, log, below);
     }
