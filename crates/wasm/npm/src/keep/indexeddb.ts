@@ -78,7 +78,7 @@ async function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, 
   });
   // After an abort, Chromium leaves some requests without a result, and gives others an error that hides the cause.
   await Promise.all([value, end]).catch(async (error) => {
-    const cause = await end.catch((reason) => reason);
+    const cause = (await end.catch((reason) => reason)) as Error;
     throw isFull(cause) || isNameTaken(cause) ? cause : error;
   });
   return value;
