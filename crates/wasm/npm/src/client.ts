@@ -1,5 +1,6 @@
 // The documented class of the package. The parts in `page` do its work.
 
+import { takeValue } from "./app/take-value.js";
 import type {
   Aggregates,
   AnyRow,
@@ -32,7 +33,7 @@ import type { History, Key, RowChange, StreamEvent } from "./messages/inquiries.
 import type { Keep } from "./messages/keep-option.js";
 import type { Added, Connection } from "./messages/news.js";
 import type { PendingCommand, RejectedCommand, StorageState } from "./messages/offline-state.js";
-import { shareValue } from "./messages/share-value.js";
+import { isPlainObject, shareValue } from "./messages/share-value.js";
 import type { Backend, BackendCursor, BackendOptions, FollowTarget } from "./page/backend.js";
 import { ClientParts } from "./page/client-parts.js";
 import type { EngineLink } from "./page/engine-link.js";
@@ -184,8 +185,9 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws as `send` does, and `argument-invalid` if there is no such command.
    */
-  resend(key: string, data?: unknown): Promise<Outcome> {
-    return this.#link.run(({ commands }) => commands.resend(key, data));
+  async resend(key: string, data?: unknown): Promise<Outcome> {
+    const taken = takeValue(data);
+    return this.#link.run(({ commands }) => commands.resend(key, taken));
   }
 
   /** Follows with the token that its function returns now, as after the user has joined a group. */
@@ -310,16 +312,19 @@ export class Everview<Types extends AppTypes = any> {
     aggregates: Given & Aggregates<Given, SqlRowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
     const asked = requireQuery(query);
-    return this.#link.run(({ reads }) => reads.aggregate(asked, aggregates)) as Promise<Record<keyof Given, Cell>>;
+    const taken = takeValue(aggregates, "aggregates");
+    return this.#link.run(({ reads }) => reads.aggregate(asked, taken)) as Promise<Record<keyof Given, Cell>>;
   }
 
   /** Returns the latest changes to a row up to `position`, 100 by default. */
-  history<Name extends string>(
+  async history<Name extends string>(
     view: ViewName<Types, Name>,
     key: Key,
     options?: { limit?: number | undefined },
   ): Promise<History<RowOf<Types, Name>>> {
-    return this.#link.run(({ reads }) => reads.history(view, key, options)) as Promise<History<RowOf<Types, Name>>>;
+    const parts = takeValue(key, "key");
+    const range = copyOfRange(options);
+    return this.#link.run(({ reads }) => reads.history(view, parts, range)) as Promise<History<RowOf<Types, Name>>>;
   }
 
   /**
@@ -327,13 +332,15 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `view-unknown`, `row-unknown` and, for a column, `query-invalid`.
    */
-  why<Name extends string, Column extends string>(
+  async why<Name extends string, Column extends string>(
     view: ViewName<Types, Name>,
     key: Key,
     column: ColumnName<Types, Name, Column>,
     options?: { limit?: number | undefined },
   ): Promise<Why> {
-    return this.#link.run(({ reads }) => reads.why(view, key, column, options));
+    const parts = takeValue(key, "key");
+    const range = copyOfRange(options);
+    return this.#link.run(({ reads }) => reads.why(view, parts, column, range));
   }
 
   /** Returns the rows of a view that differ between two positions. The second is `position` by default. */
@@ -347,7 +354,8 @@ export class Everview<Types extends AppTypes = any> {
 
   /** Returns the events of a stream up to `position`: those after the version `after`, and at most `limit`. */
   events(stream: string, options?: { after?: number | undefined; limit?: number | undefined }): Promise<StreamEvent[]> {
-    return this.#link.run(({ reads }) => reads.events(stream, options));
+    const range = copyOfRange(options);
+    return this.#link.run(({ reads }) => reads.events(stream, range));
   }
 
   /**
@@ -368,7 +376,9 @@ export class Everview<Types extends AppTypes = any> {
     views: Given;
     upcasters?: Upcasters | undefined;
   }): Promise<Everview<{ views: RowsOf<Given>; commands: Types["commands"] }>> {
-    await this.#link.run((loaded) => loaded.define(definitions));
+    // Once the engine has loaded, the job runs at once, and says more about views that are functions.
+    const taken = this.#link.loaded ? definitions : takeValue(definitions, "definitions");
+    await this.#link.run((loaded) => loaded.define(taken));
     // Only its type changes.
     return this as never;
   }
@@ -387,8 +397,9 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `argument-invalid`.
    */
-  seekTime(time: Date | string): Promise<AtTime> {
-    return this.#link.run(({ seeker }) => seeker.seekTime(time));
+  async seekTime(time: Date | string): Promise<AtTime> {
+    const taken = takeValue(time, "time");
+    return this.#link.run(({ seeker }) => seeker.seekTime(taken));
   }
 
   /**
@@ -466,4 +477,9 @@ export class Everview<Types extends AppTypes = any> {
   [Symbol.dispose](): void {
     this.close();
   }
+}
+
+/** Unlike `takeValue`, this lets a limit be `Infinity`. Options of a wrong kind are refused once the engine has loaded. */
+function copyOfRange<Range>(range: Range): Range {
+  return isPlainObject(range) ? { ...range } : range;
 }

@@ -1,4 +1,4 @@
-import { takeValue } from "./app/take-value.js";
+import { copyOfBytes } from "./app/take-value.js";
 import { type EventInput, hasPlainTime, linesOf, takeEvent } from "./events.js";
 import type { AddOptions, InputForm } from "./messages/input.js";
 
@@ -18,23 +18,13 @@ export interface Parts {
 /**
  * Returns a copy of an input in parts that take little time each, since the program may change its own while they wait.
  */
-export function partsOf(input: EventInput | readonly EventInput[] | Bytes, options?: AddOptions): Parts {
-  const form = takeValue(options, "options");
-  if (isBuffer(input)) return { first: new Uint8Array(input).slice(), form };
-  if (ArrayBuffer.isView(input)) return { first: new Uint8Array(input.buffer, input.byteOffset, input.byteLength).slice(), form };
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes, form?: AddOptions): Parts {
+  const bytes = copyOfBytes(input);
+  if (bytes) return { first: bytes, form };
   if (input instanceof ReadableStream) return { first: "", rest: input, form };
-  if (input instanceof Blob) return partsOf(input.stream(), options);
-  const events = Array.from(isList(input) ? input : [input], takeEvent);
-  const ofLines = !options && events.every(hasPlainTime) ? "plain" : ({ format: "ndjson", ...form } as const);
+  if (input instanceof Blob) return partsOf(input.stream(), form);
+  const events = Array.from(Array.isArray(input) ? input : [input], takeEvent);
+  const ofLines = !form && events.every(hasPlainTime) ? "plain" : ({ format: "ndjson", ...form } as const);
   if (events.length <= AT_ONCE) return { first: linesOf(events), form: ofLines };
   return { first: "", rest: events, form: ofLines };
-}
-
-/** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */
-function isBuffer(input: unknown): input is ArrayBuffer {
-  return Object.prototype.toString.call(input) === "[object ArrayBuffer]";
-}
-
-function isList(input: EventInput | readonly EventInput[]): input is readonly EventInput[] {
-  return Array.isArray(input);
 }

@@ -11,6 +11,7 @@ import { renderToString } from "vue/server-renderer";
 import { Everview, inPackage } from "./ledger.mjs";
 import { until } from "./network.mjs";
 import { Project } from "./project.mjs";
+import { inThread } from "./thread.mjs";
 
 async function open(context) {
   const db = await Everview.open({ views: { sums: { key: "subject", on: { Added: {} } } } });
@@ -24,12 +25,15 @@ test("Vue leaves the package's objects alone, and its proxies reach a worker", a
   const live = reactive(ref(db).value.live({ view: "sums" }));
   await until(() => live.rows.length === 1);
 
-  const posted = [];
-  const [call] = (await inPackage("port.js")).remote({
-    postMessage: (message) => posted.push(structuredClone(message)),
+  const worker = inThread(pathToFileURL(join(process.env.CONSUMER, "node_modules/everview/worker.js")).href);
+  const remote = await Everview.open({
+    views: { notes: { key: "subject", on: { Put: { set: { n: "data.n" } } } } },
+    worker,
   });
-  void call("find", reactive({ key: ["a", 1n] }));
-  assert.deepEqual(posted[0].values, [{ key: ["a", 1n] }]);
+  context.after(() => remote.close());
+  await remote.add(reactive([{ type: "Put", subject: "a", data: { n: 1n } }]), reactive({ name: "/a" }));
+  assert.deepEqual(await remote.query(reactive({ view: "notes", dates: [] })), [{ subject: "a", n: 1 }]);
+  assert.equal((await remote.history("notes", reactive(["a"]))).changes.length, 1);
 });
 
 test("Vue gets the error of a query, and a server's rendering leaves no listener", async (context) => {

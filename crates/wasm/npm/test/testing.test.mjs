@@ -92,6 +92,8 @@ test("a test has users, claims and the exceptions of rules, and no misspelt even
   await assert.rejects(spend("ann", { meno: "x" }), /app.ts:\d+.*`Spent` has no field `meno`/);
   await assert.rejects(spend("ann", { memo: 1 }), /`Spent` is invalid: field `memo`/);
   await assert.rejects(app.given({ type: "Setled", stream: "flat" }), /found `Setled`/);
+  await assert.rejects(spend("ann", { memo: () => 1 }), { code: "argument-invalid", field: "more.memo" });
+  await assert.rejects(app.given({ type: "Settled", stream: "flat", data: { cents: Symbol() } }), /cents`/);
   await app.advance({ hours: 36 });
   await app.given({ type: "Settled", stream: "flat", data: { cents: 2 } });
   const [{ cents, settled_at }] = await app.rows("debts");

@@ -75,6 +75,8 @@ test("what JSON would drop or change is refused with its path, wherever it comes
     await assert.rejects(db.send("Put", "a", data), refusal("list.0.n"));
     await assert.rejects(db.send("Put", "a", {}, { expect: { type: "Put", data } }), refusal("data.list.0.n"));
     await assert.rejects(db.send("Put", "a", { at }), { code: "command-undecided", message: /list.0.n/ });
+    await assert.rejects(db.resend("k", data), refusal("list.0.n"));
+    await assert.rejects(Everview.open({ views: {}, upcasters: { A: { default: { n } } } }), refusal("A.default.n"));
     await assert.rejects(db.add(put("a", data)), refusal("data.list.0.n"));
     await assert.rejects(db.add([...good, put("a", data)]), refusal("event 2001.*data.list.0.n"));
     await assert.rejects(db.query({ view: "notes", where: n }), { code: "argument-invalid", message: /where/ });
@@ -166,6 +168,22 @@ test("what a program changes after a call has no effect on it", async (context) 
   const [rows, totals] = await Promise.all(results);
   assert.deepEqual([rows.length, rows[0].subject, totals], [2_002, "0", { n: 2_002 }]);
   assert.deepEqual((await ready(live)).rows, rows);
+});
+
+test("that also holds while the engine loads", async (context) => {
+  const db = await open(context, { views: { tasks }, rows: [] });
+  const bytes = Buffer.from('{"specversion":"1.0","id":"1","source":"/","type":"Put","subject":"b","data":{"due":1}}');
+  const event = put("a", { due: 2 });
+  const key = ["a"];
+  const aggregates = { n: "SUM(due)" };
+  const added = Promise.all([db.add(event), db.add(bytes)]);
+  const results = [db.aggregate({ view: "tasks" }, aggregates), db.history("tasks", key, { limit: Infinity })];
+  event.data.due = 0;
+  bytes.fill(0);
+  key[0] = "c";
+  aggregates.n = "0";
+  const [totals, { changes }] = await Promise.all([...results, added]);
+  assert.deepEqual([totals, changes.length], [{ n: 3 }, 1]);
 });
 
 test("live rows are frozen to the last level, and those of `query` are the caller's own", async (context) => {

@@ -17,6 +17,18 @@ export function takeValue<Value>(value: Value, name = "data"): Value {
   }
 }
 
+/** Returns a copy of a buffer or of any view of one, and undefined for other values. */
+export function copyOfBytes(value: unknown): Uint8Array | undefined {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+  // In jsdom, a buffer from `fetch` or a file is no instance of the global class.
+  return kindOf(value) === "ArrayBuffer" ? new Uint8Array(value as ArrayBuffer).slice() : undefined;
+}
+
+/** Unlike `instanceof`, this knows the objects of other frames too. */
+function kindOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice(8, -1);
+}
+
 /** It collects its path on the way out, so good values pay for none. */
 class LostValue {
   readonly path: (string | number)[] = [];
@@ -68,8 +80,7 @@ function copyOfFields(value: object, parents: object[]): object {
 
 /** Returns what stands for an object that is not plain. That is the object itself if its fields are its content. */
 function contentOf(value: object): unknown {
-  // Unlike `instanceof`, this knows the objects of other frames too.
-  const kind = Object.prototype.toString.call(value).slice(8, -1);
+  const kind = kindOf(value);
   const { toJSON } = value as Fields;
   if (kind === "Date") {
     if (Number.isNaN(+value)) throw new LostValue("the invalid Date");

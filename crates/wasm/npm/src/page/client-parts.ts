@@ -1,6 +1,6 @@
 // Joins the parts of an `Everview` that its first rows and early commands need, loads its engine, and ends both.
 
-import { takeValue } from "../app/take-value.js";
+import { copyOfBytes, takeValue } from "../app/take-value.js";
 import { coded, requireOptions } from "../border.js";
 import { type Definitions, definitionsOf } from "../definitions.js";
 import { noteOpening } from "../keep/forget.js";
@@ -8,7 +8,6 @@ import { CommandHandover } from "../keep/handover.js";
 import { type LiveQuery, waitingQuery } from "../live.js";
 import type { AddOptions } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
-import { isPlainObject } from "../messages/share-value.js";
 import { initialRowsOf } from "../query/initial-rows.js";
 import { LiveQueries } from "../query/live-queries.js";
 import { requireQuery } from "../query/query.js";
@@ -50,7 +49,7 @@ export class ClientParts {
       throw coded("argument-invalid", "expected an application for `app`, found a module: pass its `default` export");
     const keep = options.keep && takeKeep(options.keep);
     const { views, upcasters } = app ?? options;
-    const definitions = definitionsOf(views, upcasters, app?.tables);
+    const definitions = definitionsOf(views, takeValue(upcasters, "upcasters"), app?.tables);
     const rendered = rows && initialRowsOf(rows);
     if (keep !== undefined) noteOpening(keep);
     this.options = { ...options, keep };
@@ -93,10 +92,10 @@ export class ClientParts {
   }
 
   add(given: Input, options: AddOptions | undefined): Promise<Added> {
-    // The program may change its objects while the engine loads.
-    const mustCopy = !this.link.loaded && (Array.isArray(given) || isPlainObject(given));
-    const input = mustCopy ? takeValue(given, "events") : given;
-    return this.link.run(({ inputs }) => inputs.add(input, options));
+    const form = takeValue(options, "options");
+    // Once the engine has loaded, the job runs at once and makes its own copy.
+    const input = this.link.loaded ? given : copyOfInput(given);
+    return this.link.run(({ inputs }) => inputs.add(input, form));
   }
 
   close(): void {
@@ -126,6 +125,11 @@ export class ClientParts {
     void this.handover.end();
     this.state.take({ ...this.state.told, connection: { status: "closed", problem } }, []);
   }
+}
+
+function copyOfInput(input: Input): Input {
+  if (input instanceof ReadableStream || input instanceof Blob) return input;
+  return copyOfBytes(input) ?? takeValue(input, "events");
 }
 
 /** Resolves when a page has been painted, since unpacking the engine would delay that. */

@@ -1,6 +1,7 @@
 // The parts of an `Everview` that work only with its engine, and so load with it.
 
 import { AppUsage } from "../../app/outdated.js";
+import { takeValue } from "../../app/take-value.js";
 import { requireKnownNames } from "../../app/unknown-names.js";
 import { versionNotices } from "../../app/version-ambiguities.js";
 import { coded, requireKind, requireOptions } from "../../border.js";
@@ -65,7 +66,8 @@ export class LoadedClient {
 
   async define(given: { views: string | Views; upcasters?: Upcasters | undefined }): Promise<void> {
     requireOptions(given ?? null, { views: "string or object", upcasters: "object" }, "definitions");
-    const { text, projectors } = withDerivedVersions(definitionsOf(given.views, given.upcasters), given.upcasters);
+    const upcasters = takeValue(given.upcasters, "upcasters");
+    const { text, projectors } = withDerivedVersions(definitionsOf(given.views, upcasters), upcasters);
     if (text === undefined || projectors.length > 0) {
       throw coded(
         "argument-invalid",

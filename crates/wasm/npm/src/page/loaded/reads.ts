@@ -1,6 +1,5 @@
 // The reads of an `Everview`: live queries, single queries, and inquiries about the past.
 
-import { takeValue } from "../../app/take-value.js";
 import type { AnyRow } from "../../app/typing.js";
 import { counted, requireKind, requireOptions } from "../../border.js";
 import type { Cell, Why } from "../../exports.js";
@@ -48,18 +47,18 @@ export class Reads {
     this.#loaded.usage.noteQuery(query);
     requireKind(aggregates, "object", "aggregates");
     for (const [name, expression] of Object.entries(aggregates)) requireKind(expression, "string", name);
-    return this.#loaded.call("aggregate", query, { ...aggregates });
+    return this.#loaded.call("aggregate", query, aggregates);
   }
 
   async history(view: string, key: Key, options: Limit | undefined): Promise<History> {
     requireOptions(options, { limit: "number" });
-    return this.#inquire("history", view, takeValue(key, "key"), options?.limit);
+    return this.#inquire("history", view, key, options?.limit);
   }
 
   async why(view: string, key: Key, column: string, options: Limit | undefined): Promise<Why> {
     requireOptions(options, { limit: "number" });
     requireKind(column, "string", "column");
-    return this.#inquire("why", view, takeValue(key, "key"), column, options?.limit);
+    return this.#inquire("why", view, key, column, options?.limit);
   }
 
   async diff(view: string, from: number, to: number | undefined): Promise<RowChange[]> {
