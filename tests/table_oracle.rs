@@ -5,9 +5,9 @@ mod world;
 
 use everview_core::{Engine, Epoch, Limits, Position, Value};
 use everview_sync::definitions;
-use interpreter::{State, Table, fold};
+use interpreter::{State, Table, common, fold};
 use proptest::prelude::*;
-use world::{COLUMNS, V, event, view};
+use world::{COLUMNS, NOON, V, event, view};
 
 /// Returns the rows at the playhead.
 fn table(engine: &Engine) -> Table {
@@ -41,8 +41,8 @@ proptest! {
     ) {
         let text = definitions::to_toml(&view.definitions());
         // The checkpoints are so close that most seeks use one.
-    let limits = Limits { checkpoint_events: 5, ..Limits::default() };
-    let mut engine = Engine::new(limits);
+        let limits = Limits { checkpoint_events: 5, ..Limits::default() };
+        let mut engine = Engine::new(limits);
         engine.define(&definitions::parse(&text).unwrap()).map_err(|error| {
             TestCaseError::fail(format!("{error}\n{text}"))
         })?;
@@ -54,8 +54,30 @@ proptest! {
             engine.quarantine().map(|refused| refused.position.get()).collect();
         prop_assert_eq!((table(&engine), set_aside), (rows, refused), "{}", text);
 
+        let last = table(&engine);
         let back = back.min(events.len());
         engine.seek(Position::new(back as u64));
-        prop_assert_eq!(table(&engine), fold(&view, &events[..back]).rows, "{}", text);
+        let rows = fold(&view, &events[..back]).rows;
+        prop_assert_eq!(&table(&engine), &rows, "{}", text);
+
+        let found = engine.view("v").unwrap();
+        let keys = [1.into(), "1".into(), "2".into(), "02".into(), NOON[0].into(), NOON[2].into()];
+        for key in keys {
+            let key = &[Value::text("x"), key][2 - found.key_columns()..];
+            let wanted = common(&key.iter().map(seen).collect::<Vec<_>>());
+            let row = found.get(key).map(|row| row[..key.len()].iter().map(seen).collect());
+            prop_assert_eq!(row.as_ref(), rows.keys().find(|it| common(it) == wanted), "{}", text);
+        }
+
+        // The engine knows the spellings of the undone events, and its copies only those of the rows.
+        engine.rewind(Position::new(back as u64));
+        let restored = Engine::restore(&engine.snapshot_of_views(), engine.definitions(), limits);
+        let cached = engine.with_tables(&engine.dump_tables().unwrap());
+        for mut engine in [restored.unwrap(), cached.unwrap(), engine] {
+            for (id, event) in events.iter().enumerate().skip(back) {
+                engine.append(Epoch::new(1), &event.to_new(id)).unwrap();
+            }
+            prop_assert_eq!(&table(&engine), &last, "{}", text);
+        }
     }
 }

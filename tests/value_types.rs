@@ -1,6 +1,6 @@
 //! The type of a result follows from the expression and the declarations, and never from digits.
 
-use everview_core::{Engine, Position, Read, Selection, WarningKind};
+use everview_core::{Engine, Epoch, NewEvent, Position, Read, Selection, Value};
 
 use crate::comparisons::{append, definitions, engine, query, require, rows, select};
 
@@ -134,17 +134,122 @@ fn a_value_keeps_its_spelling_where_no_other_occurs() {
     }
 }
 
+const MEMBERS: &str = r#"
+[views.members]
+key = ["data.team", "data.user"]
+on.T = [{ when = "data.n IS NULL", delete = true }, { when = "data.n IS NOT NULL", add = { n = "data.n" } }]
+"#;
+
+/// Returns an engine after events with a user and an amount. Without an amount, the user leaves.
+fn members(views: &str, events: &[(&str, &str)]) -> Engine {
+    let data = events.iter().map(|(user, n)| format!(r#"{{"team":"a","user":{user},"n":{n}}}"#));
+    engine(&(views.to_owned() + MEMBERS), &data.collect::<Vec<_>>())
+}
+
 #[test]
-fn a_table_view_with_one_key_in_two_spellings_gets_a_warning() {
-    let concerns = |data: &[&str]| {
-        let warnings = engine("[views.q]\nkey = 'data.v'\non.T = {}", data).warnings();
-        warnings.into_iter().map(|warning| warning.concern).collect::<Vec<_>>()
-    };
-    assert_eq!(
-        concerns(&[r#"{"v":42}"#, r#"{"v":"42"}"#]),
-        [WarningKind::SplitKey { column: "v".into() }]
-    );
-    assert_eq!(concerns(&[r#"{"v":42}"#, r#"{"v":"042"}"#]), []);
+fn equal_keys_name_one_row_in_the_spelling_that_created_it() {
+    let listed = query("q", "SELECT json_quote(user) || ':' || n FROM members");
+    for (one, other, is_equal) in [
+        ("42", r#""42""#, true),
+        ("1.5", r#""1.5""#, true),
+        ("12345678901234567890123", r#""12345678901234567890123""#, true),
+        (r#""2026-01-02T10:00:00Z""#, r#""2026-01-02T11:00:00+01:00""#, true),
+        (r#""2026-01-02T10:00:00.000000001Z""#, r#""2026-01-02T11:00:00.000000001+01:00""#, true),
+        (r#""042""#, r#""42""#, false),
+        (r#""1.10""#, r#""1.1""#, false),
+    ] {
+        for (one, other) in [(one, other), (other, one)] {
+            let mut engine =
+                members(&listed, &[(one, "1"), (other, "2"), (other, "null"), (other, "5")]);
+            let [added, left, back] = [2, 3, 4].map(|position| {
+                engine.seek(Position::new(position));
+                rows(&mut engine, &Read::new("q"))
+            });
+            if is_equal {
+                assert_eq!(
+                    [added, left, back],
+                    [format!("{one}:3"), String::new(), format!("{other}:5")]
+                );
+            } else {
+                assert_eq!((added.split(' ').count(), left), (2, format!("{one}:1")));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_row_is_found_and_explained_under_any_spelling_of_its_key() {
+    let views = query("all", "SELECT * FROM members")
+        + &query("sums", "SELECT SUM(n) AS n FROM members GROUP BY team, user");
+    let mut engine = members(&views, &[("42", "1"), ("42", "null"), (r#""42""#, "2"), ("42", "3")]);
+    for view in ["members", "all", "sums"] {
+        for user in [Value::Int(42), Value::text("42")] {
+            let key = [Value::text("a"), user];
+            let row = engine.view(view).unwrap().get(&key).unwrap();
+            assert_eq!(row.last(), Some(&Value::Int(5)), "{view}");
+            assert_eq!(engine.history(view, &key, 10).unwrap().written.len(), 4, "{view}");
+            assert_eq!(
+                engine.history(view, &key, 3).unwrap().written[0].position,
+                Position::new(2)
+            );
+            assert!(!engine.why(view, &key, "n", 10).unwrap().causes.is_empty(), "{view}");
+        }
+        assert_eq!(engine.view(view).unwrap().get(&["a".into(), "042".into()]), None);
+    }
+}
+
+#[test]
+fn a_quarantined_event_holds_back_every_spelling_of_its_key() {
+    let bad = (r#""42""#, r#""x""#);
+    for events in [&[("42", "1"), bad, ("42", "1")][..], &[bad, ("42", "1")]] {
+        let engine = members(&query("all", "SELECT * FROM members"), events);
+        assert_eq!(engine.quarantined("members"), 2);
+        for view in ["members", "all"] {
+            let is_stale = |user| engine.row_with(view, &["a".into(), user]).is_err();
+            assert_eq!([42.into(), "42".into(), 7.into()].map(is_stale), [true, true, false]);
+        }
+    }
+}
+
+#[test]
+fn streams_whose_names_are_one_moment_keep_their_own_rows() {
+    let mut engine = engine("", &[r#"{"v":0}"#]);
+    append(&mut engine, "2026-01-02", r#"{"v":1}"#);
+    append(&mut engine, "2026-01-02T00:00:00Z", r#"{"v":2}"#);
+    let value = |stream: &str| engine.view("t").unwrap().get(&[stream.into()]).unwrap()[1].clone();
+    assert_eq!(["2026-01-02", "2026-01-02T00:00:00Z"].map(value), [1.into(), 2.into()]);
+}
+
+#[test]
+fn a_whole_numeric_of_postgres_keeps_its_fraction_as_a_key_and_in_a_group() {
+    let table = "[views.p]\nkey = ['data.id', 'data.size']\n\
+                 on.'p.inserted, p.updated'.set = { price = 'data.price', count = 'data.count' }\n";
+    for (sql, expected) in [
+        ("SELECT size / 2 FROM p", "3.5"),
+        ("SELECT id / 2 FROM p WHERE size = 7 AND id = 7", "3"),
+        ("SELECT price / 2 FROM p GROUP BY price", "3.5"),
+        ("SELECT count / 2 FROM p GROUP BY count", "3"),
+        ("SELECT n / 2 FROM (SELECT price AS n FROM p GROUP BY 1)", "3.5"),
+        ("SELECT price / 2 FROM (SELECT DISTINCT price FROM p)", "3.5"),
+        ("SELECT price / 2 FROM (SELECT price FROM p UNION SELECT count FROM p)", "3.5"),
+        ("SELECT price / 2 FROM (SELECT price FROM p INTERSECT SELECT price FROM p)", "3.5"),
+        ("SELECT (SUM(DISTINCT price) / 2) || ' ' || (SUM(DISTINCT count) / 2) FROM p", "3.5 3"),
+    ] {
+        let mut engine = engine(&(query("q", sql) + table), &[""; 0]);
+        let event = NewEvent {
+            id: "1".into(),
+            source: "postgres/p".into(),
+            event_type: "p.inserted".into(),
+            subject: "p/7/7".into(),
+            time: None,
+            data: r#"{"id":7,"size":7.0,"price":7.0,"count":7}"#.into(),
+            attributes: Vec::new(),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+        assert_eq!(rows(&mut engine, &Read::new("q")), expected, "{sql}");
+        let found = engine.find(&Selection::select(sql), None).unwrap();
+        assert_eq!(found.rows[0][0].to_string(), expected, "{sql}");
+    }
 }
 
 #[test]
@@ -152,11 +257,13 @@ fn the_views_that_an_upgrade_may_change_are_named_with_their_readers() {
     let views = query("halves", "SELECT v / 2 AS v FROM t")
         + &query("total", "SELECT SUM(v) FROM halves")
         + &query("names", "SELECT lower(v) FROM t")
-        + &query("same", "SELECT COUNT(*) / 2, SUM(v) / 100.0 FROM t WHERE v > 0");
+        + &query("same", "SELECT COUNT(*) / 2, SUM(v) / 100.0 FROM t WHERE v > 0")
+        + MEMBERS
+        + "[views.numbered]\nkey = 'data.v'\ncolumns.v.type = 'integer'\non.T = {}";
     let mut engine = Engine::default();
     engine.define(&definitions(&views)).unwrap();
     let changed = engine.views_changed_by_upgrade(false);
     let mut names: Vec<&str> = changed.iter().map(|(name, _)| *name).collect();
     names.sort_unstable();
-    assert_eq!(names, ["halves", "names", "total"]);
+    assert_eq!(names, ["halves", "members", "names", "total"]);
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::ColumnType;
 
-use super::world::{Effect, Fields, Happened, V, Verb, View, X};
+use super::world::{Effect, Fields, Happened, NOON, V, Verb, View, X};
 
 pub(crate) type Table = BTreeMap<Vec<V>, Vec<V>>;
 
@@ -15,7 +15,7 @@ pub(crate) struct State {
     pub(crate) rows: Table,
     /// The positions of the refused events.
     pub(crate) refused: Vec<u64>,
-    /// The keys of the refused events.
+    /// The common forms of the keys of the refused events.
     aside: BTreeSet<Vec<V>>,
 }
 
@@ -72,7 +72,23 @@ fn keys(view: &View, event: &Happened, position: i64, version: i64) -> Vec<Vec<V
         let parts = view.key.iter().map(|part| sight.value(part)).collect::<Outcome<Vec<V>>>();
         parts.ok().filter(|parts| !parts.contains(&V::Null))
     };
-    items.into_iter().filter_map(key).collect()
+    items.into_iter().filter_map(key).map(|key| common(&key)).collect()
+}
+
+/// Returns the key that stands for all its spellings.
+pub(crate) fn common(key: &[V]) -> Vec<V> {
+    let part = |part: &V| match part {
+        V::Bool(truth) => V::Int(i64::from(*truth)),
+        V::Text(text) if NOON.contains(&&**text) => V::Text(NOON[0].to_owned()),
+        V::Text(text) => text
+            .parse()
+            .map(V::Int)
+            .ok()
+            .filter(|it| is_equal(it, part))
+            .unwrap_or_else(|| part.clone()),
+        other => other.clone(),
+    };
+    key.iter().map(part).collect()
 }
 
 fn fold_event(
@@ -95,6 +111,8 @@ fn fold_event(
         Err(V::Null) => Vec::new(),
         Err(_) => return Err(Refused),
     };
+    // A row keeps its spelling, and a new one gets the first of its event.
+    let mut spellings: Vec<Vec<V>> = before.keys().cloned().collect();
     for item in items {
         let outside = Sight { event, position, version, item, row: &[], previous: None };
         let key: Vec<V> =
@@ -102,6 +120,8 @@ fn fold_event(
         if key.contains(&V::Null) {
             return Err(Refused);
         }
+        let key = spellings.iter().find(|it| common(it) == common(&key)).cloned().unwrap_or(key);
+        spellings.push(key.clone());
         let fresh: Vec<V> = view.columns.iter().map(|(_, default)| default.clone()).collect();
         for (when, effect) in &clauses {
             let row = rows.get(&key).unwrap_or(&fresh).clone();

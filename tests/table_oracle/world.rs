@@ -10,6 +10,10 @@ use proptest::prelude::*;
 /// The columns of every view without its key. Only the last one can have lists.
 pub(crate) const COLUMNS: [&str; 4] = ["c0", "c1", "c2", "c3"];
 
+/// The spellings of one moment.
+pub(crate) const NOON: [&str; 3] =
+    ["2026-01-02T12:00:00.000Z", "2026-01-02T12:00:00Z", "2026-01-02T13:00:00+01:00"];
+
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum V {
     Null,
@@ -209,12 +213,12 @@ fn value() -> impl Strategy<Value = V> {
 fn leaf(each: bool) -> impl Strategy<Value = X> {
     let outer = prop_oneof![
         3 => value().prop_map(X::Value),
-        4 => prop::sample::select(vec!["k", "n", "m"]).prop_map(X::Data),
+        4 => prop::sample::select(vec!["j", "n", "m"]).prop_map(X::Data),
         4 => (0..COLUMNS.len()).prop_map(X::Column),
         2 => (0..COLUMNS.len()).prop_map(X::Previous),
         1 => prop::sample::select(vec![X::Subject, X::Type, X::Position, X::Version]),
     ];
-    let inner = prop::sample::select(vec![X::Item("s"), X::Item("n"), X::ItemIndex]);
+    let inner = prop::sample::select(vec![X::Item("j"), X::Item("n"), X::ItemIndex]);
     (outer, inner, 0..3_usize)
         .prop_map(move |(outer, inner, pick)| if each && pick == 0 { inner } else { outer })
 }
@@ -307,18 +311,27 @@ fn key(each: bool) -> impl Strategy<Value = Vec<X>> {
 pub(crate) fn event() -> impl Strategy<Value = Happened> {
     let key = || {
         prop_oneof![
-            8 => prop::sample::select(vec!["a", "b"]).prop_map(|text| V::Text(text.to_owned())),
-            2 => (1_i64..3).prop_map(V::Int),
+            5 => prop::sample::select(vec!["a", "b"]).prop_map(|text| V::Text(text.to_owned())),
+            3 => (1_i64..3).prop_map(V::Int),
+            3 => prop::sample::select(vec!["1", "2", "02"]).prop_map(|text| V::Text(text.to_owned())),
+            2 => prop::sample::select(&NOON).prop_map(|text| V::Text(text.to_owned())),
+            1 => Just(V::Bool(true)),
             1 => Just(V::Null),
         ]
     };
-    let item = (key(), value()).prop_map(|(s, n)| vec![("s", s), ("n", n)]);
+    // Expressions read `j` in place of the key, since the interpreter cannot order moments.
+    let operand = |key: &V| match key {
+        V::Text(text) if NOON.contains(&&**text) => V::Text("a".to_owned()),
+        other => other.clone(),
+    };
+    let item =
+        (key(), value()).prop_map(move |(s, n)| vec![("j", operand(&s)), ("s", s), ("n", n)]);
     let items = prop_oneof![
         8 => prop::collection::vec(item, 0..4).prop_map(Ok),
         1 => prop::sample::select(vec![V::Null, V::Int(5)]).prop_map(Err),
     ];
-    let data = (key(), value(), prop::option::of(value())).prop_map(|(k, n, m)| {
-        let mut data = vec![("k", k), ("n", n)];
+    let data = (key(), value(), prop::option::of(value())).prop_map(move |(k, n, m)| {
+        let mut data = vec![("j", operand(&k)), ("k", k), ("n", n)];
         data.extend(m.map(|m| ("m", m)));
         data
     });

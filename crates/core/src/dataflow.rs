@@ -40,7 +40,6 @@ mod lineage;
 mod moves;
 mod outline;
 mod result;
-mod spellings;
 mod stale;
 mod top_k;
 mod unnest;

@@ -158,6 +158,10 @@ impl WantedRows {
     pub(crate) fn new(key_width: usize, width: usize, is_read: bool) -> Self {
         Self { key: unknown(key_width), cells: unknown(width), is_read: vec![is_read; width] }
     }
+
+    pub(crate) fn may_include(&self, row: &StaleRow) -> bool {
+        may_be_same(&row.key, &self.key) && may_be_same(&row.cells, &self.cells)
+    }
 }
 
 /// A search for stale rows. It computes in a dictionary of its own, since it only borrows the engine.
@@ -200,36 +204,20 @@ impl<'a> StaleSearch<'a> {
         cells.iter().map(|cell| self.value(*cell)).collect()
     }
 
-    /// Returns the value that represents all that `=` treats as equal to this one.
-    pub(crate) fn common(&mut self, value: &Value) -> Value {
-        if matches!(value, Value::Text(text) if text.starts_with(|it: char| it.is_ascii_alphabetic()))
-        {
-            return value.clone();
-        }
-        let cell = self.scratch.cell(value);
-        let cell = self.scratch.common(cell);
-        self.scratch.value(cell)
-    }
-
     /// Returns true unless a cell differs from its wanted value.
-    pub(crate) fn may_have(&mut self, cells: &[Cell], wanted: &[Option<Value>]) -> bool {
+    pub(crate) fn may_have(&self, cells: &[Cell], wanted: &[Option<Value>]) -> bool {
         cells.iter().zip(wanted).all(|(cell, wanted)| {
-            wanted.is_none() || self.may_equal(self.value(*cell).as_ref(), wanted.as_ref())
+            wanted.is_none() || may_equal(self.value(*cell).as_ref(), wanted.as_ref())
         })
     }
+}
 
-    pub(crate) fn is_wanted(&mut self, row: &StaleRow, wanted: &WantedRows) -> bool {
-        let mut cells = row.cells.iter().zip(&wanted.cells);
-        may_be_same(&row.key, &wanted.key)
-            && cells.all(|(cell, wanted)| self.may_equal(cell.as_ref(), wanted.as_ref()))
-    }
-
-    fn may_equal(&mut self, one: Option<&Value>, other: Option<&Value>) -> bool {
-        one.zip(other).is_none_or(|(one, other)| self.common(one) == self.common(other))
-    }
+/// Returns true unless `=` tells two known values apart.
+fn may_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
+    one.zip(other).is_none_or(|(one, other)| one == other || one.common() == other.common())
 }
 
 /// Returns true unless two patterns have different values in a place.
 pub(crate) fn may_be_same(one: &[Option<Value>], other: &[Option<Value>]) -> bool {
-    one.iter().zip(other).all(|(one, other)| one.is_none() || other.is_none() || one == other)
+    one.iter().zip(other).all(|(one, other)| may_equal(one.as_ref(), other.as_ref()))
 }

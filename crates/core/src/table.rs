@@ -19,6 +19,7 @@
 //! Invariants:
 //!
 //! - A key keeps its slot when its row is removed, so histories and checkpoints can refer to slots.
+//! - Each spelling of a key, such as 42 and '42', has its own slot. `spellings` finds the others.
 //! - Except on a node, undo history is spilled to a file and not dropped: folding the events again
 //!   would need the projectors, upcasters and retention of that time. A node drops it, and folds
 //!   its log again with the present ones.
@@ -37,6 +38,7 @@ mod quarantine_effects;
 mod recorder;
 mod retention;
 mod slots;
+mod spellings;
 mod spilled_history;
 
 use alloc::string::String;
@@ -60,6 +62,7 @@ pub(crate) use quarantine_effects::{
 pub(crate) use recorder::ChangeRecorder;
 pub(crate) use retention::{EventTimeClock, RetentionMoment, RetentionQueue};
 use slots::KeySlots;
+use spellings::KeySpellings;
 
 /// The net change of one row. A row that does not exist is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -107,6 +110,7 @@ pub(crate) struct Table {
     pub(crate) columns: Arc<[String]>,
     key_width: usize,
     slots: KeySlots,
+    spellings: RefCell<KeySpellings>,
     keys: PagedRows<Cell>,
     pub(crate) history: UndoHistory,
     /// The rows one after the other, each after a cell that is TRUE while the row exists. All cells
@@ -229,6 +233,7 @@ impl Table {
             columns: columns.into(),
             key_width,
             slots: KeySlots::default(),
+            spellings: RefCell::default(),
             keys: PagedRows::new(key_width),
             history: UndoHistory::default(),
             touched: ChangedRows::default(),
@@ -558,7 +563,7 @@ impl Table {
         state.cells.memory_beside(later.map_or(&self.cells, |later| &later.cells))
     }
 
-    /// Returns the slot of a key that is given as values, if it has one.
+    /// Returns the slot of a key in just this spelling, if it has one.
     pub(crate) fn find_values(&self, values: &[Value], dictionary: &Dictionary) -> Option<Slot> {
         let cell = |value: &Value| dictionary.find(&value.canonical());
         self.find(&values.iter().map(cell).collect::<Option<Vec<_>>>()?)

@@ -110,6 +110,8 @@ struct AggregateInput {
     sums: Vec<ExactSum>,
     /// The values for the multisets, followed by those for the distinct counts.
     cells: Vec<Cell>,
+    /// The distinct sums whose values are decimals, which their cells need not show.
+    decimal_sums: Vec<usize>,
 }
 
 /// A sum, or the contribution of one row to it.
@@ -355,10 +357,11 @@ impl AggregateStates {
             self.has_ordered_texts |= cell.is_text();
             cells.push(cell);
         }
-        for CountedAggregate { expr, is_summed, .. } in &self.counted {
+        self.parts.decimal_sums.clear();
+        for (index, CountedAggregate { expr, is_summed, .. }) in self.counted.iter().enumerate() {
             let cell = expr.evaluate(scope)?;
-            if *is_summed {
-                part(cell, true, scope.dictionary)?;
+            if *is_summed && 0 < part(cell, true, scope.dictionary)?.decimals {
+                self.parts.decimal_sums.push(index);
             }
             cells.push(scope.dictionary.common(cell));
         }
@@ -380,6 +383,9 @@ impl AggregateStates {
     #[inline(never)]
     fn add_cells(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
         let AggregateState { multisets, sets, .. } = &mut self.state;
+        for index in &self.parts.decimal_sums {
+            sets[*index].sums.add(group, sign, &[ExactSum { decimals: 1, ..ExactSum::default() }]);
+        }
         let mut cells = self.parts.cells.iter().copied();
         for (multiset, cell) in multisets.iter_mut().zip(&mut cells) {
             if !cell.is_null() {

@@ -263,14 +263,18 @@ fn bind_select(
     let numbers = items.iter().map(|item| names.number_type(item)).collect();
     names.aliases = Some((columns.clone(), items.clone()));
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
+    let mut keeps_decimal = Vec::new();
     if select.is_distinct || select.is_grouped() {
         let terms = if select.is_distinct { &items } else { &select.group };
-        let mut key = |term: &Expr<Leaf>| match term {
-            Expr::Literal(number) if !select.is_distinct => {
-                let place = numbered(number, items.len(), select.offset)?;
-                names.group_key(&items[place])
-            }
-            term => names.group_key(term),
+        let mut key = |term: &Expr<Leaf>| {
+            let term = match term {
+                Expr::Literal(number) if !select.is_distinct => {
+                    &items[numbered(number, items.len(), select.offset)?]
+                }
+                term => term,
+            };
+            keeps_decimal.push(names.number_type(term) == NumberType::Integer);
+            names.group_key(term)
         };
         let keys = terms.iter().map(&mut key).collect::<Result<_, _>>()?;
         names.group = Some(names::one_hop(keys, select.offset)?);
@@ -303,7 +307,8 @@ fn bind_select(
     let (plan, key_width) = match names.group {
         Some(keys) => {
             let width = keys.len();
-            let group = GroupOperator::new(filter, keys, names.aggregates, having);
+            let mut group = GroupOperator::new(filter, keys, names.aggregates, having);
+            group.keeps_decimal = keeps_decimal;
             (ResultPlan::Group(Box::new(group)), width)
         }
         None => match Unnest::of(&exprs) {

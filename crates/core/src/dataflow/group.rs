@@ -4,9 +4,8 @@ use alloc::vec::Vec;
 
 use super::aggregate::{AggregateState, AggregateStates};
 use super::delta_batch::RowDelta;
-use super::explain::compare_keys;
-use super::spellings::KeySpellings;
 use super::{Operand, OperatorContext, RowScope, passes};
+use crate::Value;
 use crate::collections::paged::PagedRows;
 use crate::sql::{EvaluateError, Expr, Function, StepTime};
 use crate::table::{Slot, Table};
@@ -27,8 +26,14 @@ pub(super) struct GroupOperator {
     pub(super) key_width: usize,
     /// The number of rows of each group, by the slot of the group's row in the result.
     tallies: PagedRows<GroupTally>,
-    /// Of the slots with equal keys, the first has the aggregates of all.
-    spellings: KeySpellings,
+    /// True once a key has several spellings. The first of their slots has the aggregates of all.
+    has_spellings: bool,
+    /// For each key, true if `/` truncates it unless its cell is a decimal, as for the columns of `PostgreSQL`.
+    pub(super) keeps_decimal: Vec<bool>,
+    /// For each group and each such key, the number of rows in which it is a decimal without a fraction.
+    decimals: PagedRows<u32>,
+    /// The keys for which that holds in the row that was computed last.
+    decimal_keys: Vec<usize>,
     /// The groups that changed and that [`GroupOperator::next_changed`] has not returned yet.
     changed: Vec<Slot>,
     key: Vec<Cell>,
@@ -40,6 +45,7 @@ pub(super) struct GroupOperator {
 #[derive(Debug, Clone)]
 pub(super) struct GroupState {
     tallies: PagedRows<GroupTally>,
+    decimals: PagedRows<u32>,
     aggregates: AggregateState,
 }
 
@@ -52,6 +58,7 @@ struct GroupTally {
 impl GroupState {
     pub(super) fn share(&mut self, other: &Self) {
         self.tallies.share(&other.tallies);
+        self.decimals.share(&other.decimals);
         self.aggregates.share(&other.aggregates);
     }
 }
@@ -66,12 +73,15 @@ impl GroupOperator {
         Self {
             filter,
             key_width: keys.len(),
+            decimals: PagedRows::new(keys.len()),
             keys,
             aggregates,
             having,
             prefix: Vec::new(),
             tallies: PagedRows::new(1),
-            spellings: KeySpellings::new(),
+            has_spellings: false,
+            keeps_decimal: Vec::new(),
+            decimal_keys: Vec::new(),
             changed: Vec::new(),
             key: Vec::new(),
             windows: (0, Vec::new()),
@@ -80,11 +90,16 @@ impl GroupOperator {
 
     /// Returns the current state. No changed group may be waiting.
     pub(super) fn checkpoint(&self) -> GroupState {
-        GroupState { tallies: self.tallies.clone(), aggregates: self.aggregates.checkpoint() }
+        GroupState {
+            tallies: self.tallies.clone(),
+            decimals: self.decimals.clone(),
+            aggregates: self.aggregates.checkpoint(),
+        }
     }
 
     pub(super) fn restore(&mut self, kept: &GroupState) {
         self.tallies.clone_from(&kept.tallies);
+        self.decimals.clone_from(&kept.decimals);
         self.aggregates.restore(&kept.aggregates);
         self.changed.clear();
     }
@@ -127,7 +142,8 @@ impl GroupOperator {
         }
         self.windows.1.clear();
         self.key.clone_from(&self.prefix);
-        for expr in &self.keys {
+        self.decimal_keys.clear();
+        for (part, expr) in self.keys.iter().enumerate() {
             if let Expr::Call(function @ Function::Hop { .. }, arguments) = expr {
                 self.windows.0 = self.key.len();
                 let time = arguments[0].time(*function, scope)?;
@@ -137,7 +153,11 @@ impl GroupOperator {
             }
             let cell = expr.evaluate(scope)?;
             // `1` and `1.0` are one key. It must not show which of them came first.
-            self.key.push(scope.dictionary.canonical(cell));
+            let canonical = scope.dictionary.canonical(cell);
+            if canonical != cell && self.keeps_decimal[part] {
+                self.decimal_keys.push(part);
+            }
+            self.key.push(canonical);
         }
         self.key.resize(self.key_width, Cell::NULL);
         self.aggregates.compute(scope)?;
@@ -171,7 +191,7 @@ impl GroupOperator {
             _ => false,
         };
         let keys = key.iter().skip(self.prefix.len());
-        let has_spellings = self.spellings.has_sets();
+        let has_spellings = self.has_spellings;
         if !has_spellings && self.keys.iter().zip(keys).any(is_elsewhere) || !self.compute(scope)? {
             return Ok(None);
         }
@@ -190,28 +210,29 @@ impl GroupOperator {
         measure.map_or(Ok(Some(Cell::NULL)), |measure| self.aggregates.gives(measure, scope))
     }
 
-    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &mut Dictionary) {
+    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &Dictionary) {
         for window in 0..self.windows.1.len().max(1) {
             if let Some(start) = self.windows.1.get(window) {
                 self.key[self.windows.0] = *start;
             }
             let slot = table.slot(&self.key);
-            self.note(slot, if sign < 0 { -1 } else { 1 });
-            self.spellings.examine(slot, table, dictionary);
-            let holder = if self.spellings.has_sets() { self.note_equals(slot) } else { slot };
+            let step = if sign < 0 { -1 } else { 1 };
+            self.note(slot, step);
+            for part in &self.decimal_keys {
+                let count = &mut self.decimals.get_mut(slot as usize)[*part];
+                *count = count.wrapping_add_signed(step);
+            }
+            let mut holder = slot;
+            if table.has_spellings(dictionary) {
+                // Any of the equal keys may show the row.
+                for equal in table.other_spellings(slot, dictionary) {
+                    self.has_spellings = true;
+                    self.note(equal, 0);
+                    holder = holder.min(equal);
+                }
+            }
             self.aggregates.add(holder, sign, row, dictionary);
         }
-    }
-
-    /// Notes the groups with equal keys as changed, since any of them may show the row. Returns the one
-    /// that has their aggregates.
-    #[cold]
-    fn note_equals(&mut self, slot: Slot) -> Slot {
-        let Some(equals) = self.spellings.set_of(slot).map(<[_]>::to_vec) else { return slot };
-        for equal in &equals {
-            self.note(*equal, 0);
-        }
-        equals[0]
     }
 
     fn note(&mut self, slot: Slot, sign: i32) {
@@ -244,22 +265,33 @@ impl GroupOperator {
     ) -> Result<bool, EvaluateError> {
         let mut rows = self.size(slot);
         let mut holder = slot;
-        if let Some(equals) = self.spellings.set_of(slot) {
-            // The least spelling shows the group, so it does not matter which came first.
-            let present = equals.iter().filter(|equal| 0 < self.size(**equal));
-            let by_key =
-                |a: &&Slot, b: &&Slot| compare_keys(table.key(**a), table.key(**b), dictionary);
-            if present.min_by(by_key) != Some(&slot) {
-                return Ok(false);
+        if self.has_spellings {
+            for equal in table.other_spellings(slot, dictionary) {
+                // The least spelling shows the group, so it does not matter which came first.
+                let size = self.size(equal);
+                if 0 < size
+                    && (self.size(slot) == 0 || table.by_key(equal, slot, dictionary).is_lt())
+                {
+                    return Ok(false);
+                }
+                rows += size;
+                holder = holder.min(equal);
             }
-            rows = equals.iter().map(|equal| self.size(*equal)).sum();
-            holder = equals[0];
         }
         if rows == 0 && !self.keys.is_empty() {
             return Ok(false);
         }
         row.clear();
         row.extend_from_slice(&table.key(slot)[self.prefix.len()..][..self.keys.len()]);
+        for (cell, count) in
+            row.iter_mut().zip(self.decimals.get(slot as usize).unwrap_or_default())
+        {
+            if 0 < *count
+                && let Some(number) = dictionary.value(*cell).as_decimal()
+            {
+                *cell = dictionary.cell(&Value::Decimal(number));
+            }
+        }
         self.aggregates.results(holder, rows.into(), dictionary, row)?;
         passes(self.having.as_ref(), "HAVING", &mut RowScope { row, dictionary })
     }

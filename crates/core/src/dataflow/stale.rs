@@ -103,7 +103,7 @@ impl Dataflow {
         all.retain_mut(|row| {
             row.cells.resize(table.columns.len(), None);
             let Some(key) = row.whole_key().filter(|_| !row.is_missing) else { return true };
-            let cells = table.find_values(&key, search.dictionary).and_then(|slot| table.row(slot));
+            let cells = table.find_row(&key, search.dictionary).and_then(|slot| table.row(slot));
             cells.map(|cells| row.cells = search.pattern(cells)).is_some()
         });
         all

@@ -62,19 +62,54 @@ impl Log {
         if !self.chronology.is_broken {
             return None;
         }
+        self.time_steps(self.base).0
+    }
+
+    /// Returns the events of an input, which follow a position, that put its order in doubt. Records with a
+    /// mapping have no order but that of their times. CloudEvents may come from a log whose clocks differed, so
+    /// they are in doubt only if most of them go back in time, in the input and in their streams. Rising sequence
+    /// numbers settle the order.
+    #[doc(hidden)]
+    pub fn doubtful_order(&self, after: Position, is_mapped: bool) -> Option<OutOfOrder> {
+        if self.is_in_order() {
+            return None;
+        }
+        let mut last = None;
+        let mut falls = 0_u64;
+        let mut rises = 0;
+        for time in self.positions_after(after).filter_map(|position| self.time(position)) {
+            let before = last.replace(time).unwrap_or(time);
+            falls += u64::from(time < before);
+            rises += u64::from(before < time);
+        }
+        let is_falling = if is_mapped { 0 < falls } else { rises < falls };
+        let sequence = |position| Some(self.sequence_at(position)?.number);
+        if !is_falling || sequence(after.next()).is_some_and(|it| Some(it) < sequence(self.head()))
+        {
+            return None;
+        }
+        let (backward, forward) = self.time_steps(after);
+        backward.filter(|backward| is_mapped || forward < backward.events)
+    }
+
+    /// Returns the events after a position that are earlier than the one before them in their stream, and the
+    /// number of those that are later.
+    fn time_steps(&self, after: Position) -> (Option<OutOfOrder>, u64) {
         let mut latest = vec![None; self.subjects.len()];
-        let mut found: Option<OutOfOrder> = None;
-        for position in self.positions() {
+        let mut backward: Option<OutOfOrder> = None;
+        let mut forward = 0;
+        for position in self.positions_after(after) {
             let time = self.time(position);
             let Some(stream) = self.stream_code(position).filter(|_| time.is_some()) else {
                 continue;
             };
             let before = core::mem::replace(&mut latest[stream as usize], time);
             if time < before {
-                found.get_or_insert(OutOfOrder { events: 0, first: position }).events += 1;
+                backward.get_or_insert(OutOfOrder { events: 0, first: position }).events += 1;
             }
+            forward += u64::from(before.is_some() && before < time);
         }
-        found
+        (backward, forward)
     }
 
     /// Returns true if an event has a time. Apart from the latest time, only the first 1,000 events
@@ -84,12 +119,12 @@ impl Log {
         self.chronology.last.is_some() || first.any(|position| self.time(position).is_some())
     }
 
-    /// Returns the events in the order of their times. An event without a time stays after the one
-    /// before it.
-    pub(crate) fn by_time(&self) -> Vec<EventRun> {
+    /// Returns the events after a position in the order of their times. An event without a time stays
+    /// after the one before it.
+    pub(crate) fn by_time(&self, start: Position) -> Vec<EventRun> {
         let mut last = None;
         let times: Vec<Option<Timestamp>> = self
-            .positions()
+            .positions_after(start)
             .map(|position| {
                 last = self.time(position).or(last);
                 last
@@ -98,19 +133,19 @@ impl Log {
         let mut indices = sort::order(times.len(), &mut |a, b| times[a].cmp(&times[b]));
         let is_newest_first = times.last() < times.first()
             && times.is_sorted_by(|a, b| b <= a)
-            && self.positions().all(|position| self.time(position).is_some());
+            && self.positions_after(start).all(|position| self.time(position).is_some());
         if is_newest_first {
             indices = (0..times.len()).rev().collect();
         }
         if self.sequences.iter().any(Option::is_some) {
-            let numbers = self.sequence_numbers();
+            let numbers = self.sequence_numbers(start);
             for tied in indices.chunk_by_mut(|a, b| times[*a] == times[*b]) {
                 sort_by_sequence(tied, &numbers);
             }
         }
         let mut runs: Vec<EventRun> = Vec::new();
         for index in indices {
-            let after = self.base.get() + index as u64;
+            let after = start.get() + index as u64;
             match runs.last_mut().filter(|run| run.after.get() + run.count == after) {
                 Some(run) => run.count += 1,
                 None => runs.push(EventRun { after: Position::new(after), count: 1, epoch: None }),
@@ -119,16 +154,18 @@ impl Log {
         runs
     }
 
-    /// Returns the sequence number of each event. They count within streams if a source repeats one.
-    fn sequence_numbers(&self) -> Vec<Option<SequenceNumber>> {
-        let number_at = |position| {
-            let (segment, index) = self.segment_of(position)?;
-            let event = segment.block.event(index);
-            let number = event.field(EnvelopeRole::Sequence)?.name().parse().ok()?;
-            let source = self.sources.code(&event.name(EnvelopeRole::Source).name())?;
-            Some(SequenceNumber { source, stream: segment.entries.get(index)?.subject, number })
-        };
-        let by_stream: Vec<_> = self.positions().map(number_at).collect();
+    fn sequence_at(&self, position: Position) -> Option<SequenceNumber> {
+        let (segment, index) = self.segment_of(position)?;
+        let event = segment.block.event(index);
+        let number = event.field(EnvelopeRole::Sequence)?.name().parse().ok()?;
+        let source = self.sources.code(&event.name(EnvelopeRole::Source).name())?;
+        Some(SequenceNumber { source, stream: segment.entries.get(index)?.subject, number })
+    }
+
+    /// Returns the sequence number of each event after a position. They count within streams if a source repeats one.
+    fn sequence_numbers(&self, after: Position) -> Vec<Option<SequenceNumber>> {
+        let by_stream: Vec<_> =
+            self.positions_after(after).map(|it| self.sequence_at(it)).collect();
         let by_source: Vec<_> =
             by_stream.iter().map(|it| it.map(|it| SequenceNumber { stream: 0, ..it })).collect();
         let mut sorted: Vec<_> = by_source.iter().flatten().collect();
@@ -149,7 +186,14 @@ impl Log {
     }
 
     fn positions(&self) -> impl DoubleEndedIterator<Item = Position> + use<> {
-        (self.base.get() + 1..=self.head().get()).map(Position::new)
+        self.positions_after(self.base)
+    }
+
+    fn positions_after(
+        &self,
+        after: Position,
+    ) -> impl DoubleEndedIterator<Item = Position> + use<> {
+        (after.get() + 1..=self.head().get()).map(Position::new)
     }
 }
 

@@ -42,6 +42,13 @@ pub trait BatchProjector: fmt::Debug {
         false
     }
 
+    /// Returns true if keys with the same [`Value::common`] name one row. The projector must then
+    /// treat them so within a batch.
+    #[doc(hidden)]
+    fn merges_equal_keys(&self) -> bool {
+        false
+    }
+
     /// Folds events in their order, and returns the changes of each.
     ///
     /// `row` returns a row with all columns, as it was before the first of these events. When an
@@ -170,7 +177,11 @@ impl BatchedProjection<'_> {
             return [Err(ProjectError::OtherVersion { expected, found })].into();
         }
         let row = |key: &[Value]| {
-            let slot = self.table.find_values(key, self.dictionary)?;
+            let slot = if self.projector.merges_equal_keys() {
+                self.table.find_row(key, self.dictionary)
+            } else {
+                self.table.find_values(key, self.dictionary)
+            }?;
             Some(self.dictionary.values(self.table.row(slot)?))
         };
         loop {
@@ -241,7 +252,14 @@ impl BatchedProjection<'_> {
         for RowChange { key, values } in changes {
             let mut row: Vec<Cell> =
                 key.iter().map(|value| self.dictionary.cell(&value.canonical())).collect();
-            let slot = self.table.slot(&row);
+            let mut slot = self.table.slot(&row);
+            if self.table.row(slot).is_none()
+                && self.projector.merges_equal_keys()
+                && self.table.has_spellings(self.dictionary)
+            {
+                slot = self.table.find_row(key, self.dictionary).unwrap_or(slot);
+                row.copy_from_slice(self.table.key(slot));
+            }
             let mut recorder = ChangeRecorder { table: self.table, changes: self.changes };
             let Some(values) = values else {
                 recorder.put(slot, None);

@@ -16,6 +16,7 @@ mod outline;
 mod pending;
 mod plan;
 mod quarantine_effects;
+mod spellings;
 mod trace;
 
 use alloc::boxed::Box;
@@ -51,6 +52,8 @@ pub(crate) struct DeclaredProjection {
     pub(crate) numbers: Box<[NumberType]>,
     /// True if a division has operands whose types are unknown.
     pub(crate) divides_unknown_types: bool,
+    /// True for the view of a `PostgreSQL` table.
+    is_source_table: bool,
     /// The values of a new row.
     defaults: Box<[Cell]>,
     /// The clauses.
@@ -69,6 +72,8 @@ struct KeyPart {
     column_type: Option<ColumnType>,
     /// The column that shows this part. There is none if the view itself changes that column.
     column: Option<usize>,
+    /// True if each spelling is a key of its own, since a log or a database tells them apart.
+    is_exact: bool,
 }
 
 /// The array by which an event is unnested.
@@ -162,7 +167,9 @@ impl DeclaredProjection {
         let position = event.event.position;
         let mut block_key = |mut scope: ClauseScope<'_, '_>| {
             if self.find_key(&mut scope, key).is_ok() {
-                let slot = table.slot(key);
+                let own = table.slot(key);
+                let is_blocked = |slot| table.blocked.behind(slot).is_some();
+                let slot = self.row_slot(own, &is_blocked, table, scope.event.dictionary);
                 table.blocked.add(slot, position);
             }
         };
@@ -185,7 +192,12 @@ impl DeclaredProjection {
         let ScratchBuffers { key, pending, staged } = scratch;
         let mut scope = scope;
         self.find_key(&mut scope, key)?;
-        let slot = table.slot(key);
+        let mut slot = table.slot(key);
+        if table.row(slot).is_none() && self.may_respell(table, scope.event.dictionary) {
+            let is_in_use = |slot| table.blocked.behind(slot).is_some() || pending.has(slot);
+            slot = self.row_slot(slot, &is_in_use, table, scope.event.dictionary);
+            key.copy_from_slice(table.key(slot));
+        }
         if let Some(first) = table.blocked.behind(slot) {
             return Err(ProjectError::Waiting { first });
         }
@@ -197,6 +209,9 @@ impl DeclaredProjection {
         let (state, row) = pending.row(index, self.columns.len());
         if is_new && before.is_none() {
             self.begin_row(key, row);
+            if self.is_source_table {
+                self.keep_decimals(&mut scope, row);
+            }
         }
         scope.row = row;
         scope.previous = before;
@@ -231,6 +246,16 @@ impl DeclaredProjection {
             key.push(scope.event.dictionary.canonical(cell));
         }
         Ok(())
+    }
+
+    /// Writes the key into a new row as the event has it. Only the point in `7.0` tells `/` that a
+    /// source's column is no integer.
+    fn keep_decimals(&self, scope: &mut ClauseScope<'_, '_>, row: &mut [Cell]) {
+        for part in &self.key {
+            if let (Some(column), Ok(cell)) = (part.column, part.value.compute(scope)) {
+                row[column] = cell;
+            }
+        }
     }
 
     /// Returns a new row with this key.

@@ -57,7 +57,7 @@ pub(crate) struct CandidateRows {
     pub(crate) scanned: Slot,
     /// The keys that the events of the stream name, each with the first event that does.
     pub(crate) keys: Vec<(Vec<Value>, Position)>,
-    /// The values in its quarantined events, sorted.
+    /// The common forms of the values in its quarantined events, sorted.
     pub(crate) values: Vec<Value>,
     /// The position up to which the stream was read, its version there, and its last event that counts.
     pub(crate) until: Position,

@@ -4,6 +4,7 @@
 //! Two cells of one dictionary are equal if and only if their values are equal and of the same
 //! kind. So rows are copied, compared and kept for undoing without decoding them.
 
+mod common;
 mod compare;
 mod lists;
 mod text_chunks;
@@ -17,8 +18,8 @@ use hashbrown::HashMap;
 
 use super::interner::{Interner, hash};
 use super::time::{TEXT_BYTES, moment};
-use crate::value::number_of;
 use crate::{Decimal, Timestamp, Value};
+pub(crate) use common::CommonForm;
 use lists::{ListTexts, ListsMark};
 
 /// A value in a table. The lowest three bits are its kind, and the others are the value or its
@@ -454,31 +455,6 @@ impl Dictionary {
         }
         let canonical = self.value(cell).canonical();
         self.cell(&canonical)
-    }
-
-    /// Returns the cell that represents all that `=` treats as equal. For a boolean it is the
-    /// number, for a text the number that it is written as, and for a moment its usual text.
-    pub(crate) fn common(&mut self, cell: Cell) -> Cell {
-        match cell {
-            Cell::FALSE => return self.integer(0),
-            Cell::TRUE => return self.integer(1),
-            cell if cell.text_code().is_none() => return self.canonical(cell),
-            _ => {}
-        }
-        let text = self.texts.get(cell.code());
-        if cell.names_moment() {
-            let Some(key) = moment::key(text.as_bytes()) else { return cell };
-            // Only moments without nanoseconds have the kind [`MOMENT`].
-            let usual = key.strip_suffix(b"000Z").and_then(Timestamp::from_plain);
-            return usual.map_or_else(|| self.text_bytes(&key), Self::moment);
-        }
-        if let Some(midnight) = moment::of_date(text.as_bytes()) {
-            return Self::moment(midnight);
-        }
-        match number_of(text) {
-            Some(number) => self.cell(&number),
-            None => cell,
-        }
     }
 
     /// Returns true if `=` treats two texts as equal. Texts with different cells are equal if they

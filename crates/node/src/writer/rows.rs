@@ -91,7 +91,8 @@ impl WriterViews {
         let found = self.read(group, &needed.view, move |engine, _| {
             let row = wait_if_quarantined(engine.row_with(&name, &key))?.ok().flatten();
             // A row whose key is spelt otherwise has work of its own.
-            Ok(row.filter(|_| engine.view(&name).is_some_and(|view| view.get(&key).is_some())))
+            Ok(row
+                .filter(|_| engine.view(&name).is_some_and(|view| view.get_exact(&key).is_some())))
         });
         let Some(row) = found? else { return Ok(false) };
         Ok(needed.cells.iter().all(|(column, value)| row.get(column) == Some(value)))

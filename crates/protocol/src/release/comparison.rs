@@ -187,7 +187,7 @@ fn compare(
 ) -> usize {
     let width = |view: View<'_>| view.keyed(0, 1).next().map(|(key, _)| key.len());
     let has_same_keys = width(old) == width(new);
-    let find = |view: View<'_>, key: &[Value]| has_same_keys.then(|| view.get(key)).flatten();
+    let find = |view: View<'_>, key: &[Value]| has_same_keys.then(|| view.get_exact(key)).flatten();
     if let Some(first) = first.checked_sub(new.len()) {
         if change.rows_after - change.added == change.rows_before {
             return old.len();

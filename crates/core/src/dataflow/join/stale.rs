@@ -55,7 +55,7 @@ impl JoinOperator {
                     continue;
                 }
                 for value in equal.iter_mut().flatten() {
-                    *value = search.common(value);
+                    *value = value.common();
                 }
                 let mut partners = sides[1 - side].partners(&row, &equal, search);
                 if row.is_missing && side == 1 {

@@ -17,7 +17,7 @@ use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, LOOSE, QuarantineEffect, QuarantinedKey, Slot};
 use crate::value::cell::{Cell, Dictionary};
-use crate::{Position, ProjectError, Stale, StaleRow, Value};
+use crate::{Key, Position, ProjectError, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
 pub(in crate::engine) use source_gaps::ViewGaps;
 
@@ -110,13 +110,13 @@ impl Engine {
                 let mut found =
                     QuarantinedRows { view, quarantined, effect, wanted, search, rows: &mut rows };
                 if !quarantined.key().contains(&Cell::UNREADABLE) {
-                    found.add(view.table.find(quarantined.key()), quarantined.key());
+                    found.add_key(quarantined.key());
                 } else if found.search.may_have(quarantined.key(), &wanted.key) {
                     self.add_candidates(&mut found);
                 }
             }
         }
-        rows.retain(|row| search.is_wanted(row, wanted));
+        rows.retain(|row| wanted.may_include(row));
         if let Some(table_rows) = search.table_rows.as_mut().filter(|_| !view.is_derived()) {
             table_rows.push((index, rows.clone()));
         }
@@ -157,10 +157,14 @@ impl ViewState {
     ) -> Vec<&QuarantinedKey> {
         let effects = &self.table.quarantine_effects;
         let Some(key) = known(&wanted.key) else { return effects.keys.iter().collect() };
-        let cell = |value: &Value| dictionary.find(&value.canonical()).unwrap_or(Cell::UNREADABLE);
-        let key: Vec<Cell> = key.iter().map(cell).collect();
-        let named = |tag| effects.get(&[&key[..], &[tag]].concat());
-        [FROZEN, LOOSE].into_iter().filter_map(named).chain(effects.vague()).collect()
+        let mut keys = Vec::new();
+        for slot in self.table.find_spellings(&key, dictionary) {
+            for tag in [FROZEN, LOOSE] {
+                keys.extend(effects.get(&[self.table.key(slot), &[tag]].concat()));
+            }
+        }
+        keys.extend(effects.vague());
+        keys
     }
 
     /// Returns the row that a key has before its first event.
@@ -233,10 +237,23 @@ impl QuarantinedRows<'_, '_> {
             && matches!(&self.view.fold, FoldStrategy::Declared(it) if it.decrements(column, dictionary))
     }
 
+    /// Adds the row of a key. Unless its events wait, that row may have another spelling by now.
+    fn add_key(&mut self, key: &[Cell]) {
+        let table = &self.view.table;
+        let dictionary = self.search.dictionary;
+        if self.quarantined.tag() != FROZEN && table.has_spellings(dictionary) {
+            return self.add_values(&dictionary.values::<Key>(key));
+        }
+        self.add(table.find(key), key);
+    }
+
     /// Adds the row of a key whose values the dictionary may lack.
     fn add_values(&mut self, key: &[Value]) {
         let table = &self.view.table;
-        if let Some(slot) = table.find_values(key, self.search.dictionary) {
+        let dictionary = self.search.dictionary;
+        if let Some(slot) =
+            table.find_row(key, dictionary).or_else(|| table.find_values(key, dictionary))
+        {
             return self.add(Some(slot), table.key(slot));
         }
         let count = self.rows.len();

@@ -13,12 +13,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
-
 use crate::engine::{Engine, FoldStrategy, ViewState};
-use crate::table::Slot;
-use crate::value::cell::{Cell, Dictionary};
 use crate::{OverBudget, Position, Timestamp, Value};
 
 /// The number of rows that are looked at.
@@ -58,11 +53,6 @@ pub enum WarningKind {
     },
     /// The rows come from a snapshot without events, and results were corrected since.
     Outdated,
-    /// A table view has two rows for keys that `=` treats as equal, such as 42 and '42'.
-    SplitKey {
-        /// The column of the key in which they differ.
-        column: String,
-    },
     /// The view has a spelling that means something else in `PostgreSQL`.
     OtherMeaning {
         /// The meaning of the spelling here, and the form to write instead.
@@ -108,11 +98,6 @@ impl fmt::Display for Warning {
                 "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
                  of its expressions or upcasters; read the events again to be sure"
             ),
-            WarningKind::SplitKey { column } => write!(
-                f,
-                "view `{view}`: `{column}` has one key in two spellings, such as 42 and '42' or two texts for \
-                 one time, and so two rows for it; write CAST(… AS TEXT) or CAST(… AS TIMESTAMPTZ) in the key"
-            ),
             WarningKind::RustType { problem } => write!(f, "view `{view}`: {problem}"),
             WarningKind::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
@@ -139,7 +124,6 @@ impl Engine {
                 .chain(self.far_ahead(view))
                 .chain(view.is_outdated.then_some(WarningKind::Outdated))
                 .chain(self.text_numbers(view))
-                .chain(self.split_key(view))
                 .chain(self.other_meanings(view))
                 .chain(self.rust_types(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
@@ -227,28 +211,6 @@ impl Engine {
     ) -> impl Iterator<Item = Value> {
         let rows = view.table.rows().take(SAMPLED_ROWS).filter_map(|(.., row)| row);
         rows.map(move |row| self.views.dictionary.value(row[column]))
-    }
-
-    fn split_key(&self, view: &ViewState) -> Option<WarningKind> {
-        let dictionary = &self.views.dictionary;
-        let table = &view.table;
-        // Finding a common key may add cells, and the engine's dictionary must stay as it is.
-        let mut scratch = Dictionary::default();
-        let mut first_slots = HashMap::<Vec<Cell>, Slot, FixedState>::default();
-        let rows = table.rows().take(SAMPLED_ROWS).filter(|(.., row)| row.is_some());
-        for (slot, ..) in rows.take_while(|_| 0 < view.key_columns) {
-            let common = table.key(slot).iter().map(|cell| {
-                let cell = scratch.cell(&dictionary.value(*cell));
-                scratch.common(cell)
-            });
-            if let Some(other) = first_slots.insert(common.collect(), slot) {
-                let part =
-                    table.key(slot).iter().zip(table.key(other)).position(|(a, b)| a != b)?;
-                let column = table.columns[part.min(view.key_columns - 1)].clone();
-                return Some(WarningKind::SplitKey { column });
-            }
-        }
-        None
     }
 
     fn far_ahead(&self, view: &ViewState) -> Option<WarningKind> {

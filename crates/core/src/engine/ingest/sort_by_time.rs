@@ -29,10 +29,20 @@ impl Engine {
     ///
     /// Returns an error if a part of the log cannot be read back from where it was spilled.
     pub fn order_by_time(&mut self) -> Result<(), AppendError> {
+        self.order_by_time_after(Position::START)
+    }
+
+    /// Sorts only the events after a position, such as those of the last input.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::order_by_time`].
+    #[doc(hidden)]
+    pub fn order_by_time_after(&mut self, after: Position) -> Result<(), AppendError> {
         self.log.check()?;
-        let base = self.log.base();
+        let base = self.log.base().max(after);
         let head = self.log.head();
-        let order = self.log.by_time();
+        let order = self.log.by_time(base);
         self.log.check()?;
         if order.len() < 2 {
             return Ok(());
@@ -48,7 +58,9 @@ impl Engine {
         }
         self.log.forget_sequences();
         self.log.arrange(first, rest)?;
-        self.log.set_in_order();
+        if base == self.log.base() {
+            self.log.set_in_order();
+        }
         if self.rewind_views(first) {
             self.seek(if playhead == head { self.log.head() } else { playhead });
         }

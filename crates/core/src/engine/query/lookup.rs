@@ -1,9 +1,7 @@
 //! The reads of deciders: the row with a key, and the rows of a range.
 
 use alloc::rc::Rc;
-use alloc::string::ToString as _;
 use alloc::sync::Arc;
-use alloc::vec;
 use alloc::vec::Vec;
 
 use super::lookup_result::{FoundRow, LookupError};
@@ -12,7 +10,7 @@ use crate::engine::Engine;
 use crate::query::{CompiledQuery, ReadSource, ReferenceCache, TrackedQuery, find};
 use crate::table::Slot;
 use crate::value::cell::Dictionary;
-use crate::{ColumnType, EvaluateError, Key, ReadError, Value};
+use crate::{ColumnType, EvaluateError, ReadError, Value};
 
 /// The progress of [`Engine::rows_in_steps`] through one range.
 #[doc(hidden)]
@@ -23,8 +21,7 @@ pub struct RangeScan {
 }
 
 impl Engine {
-    /// Returns the row with a key at the playhead. If there is none, it looks for a key that `=`
-    /// treats as equal, such as `'42'` for `42`.
+    /// Returns the row with a key at the playhead. Keys are compared as by `=`.
     ///
     /// # Errors
     ///
@@ -40,16 +37,15 @@ impl Engine {
         for (part, kind) in key.iter_mut().zip(view.column_types().take(view.key_columns())) {
             *part = as_stored(part, kind).unwrap_or_else(|| part.clone());
         }
-        for key in spellings(&key) {
-            if let Some(cause) = self.stale_row(name, &key) {
-                return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
-            }
-            if let Some(cells) = view.get(&key) {
-                let nested = view.nested_columns();
-                return Ok(Some(FoundRow { columns: view.columns().into(), cells, nested }));
-            }
+        if let Some(cause) = self.stale_row(name, &key) {
+            return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
         }
-        Ok(None)
+        let found = |cells| FoundRow {
+            columns: view.columns().into(),
+            cells,
+            nested: view.nested_columns(),
+        };
+        Ok(view.get(&key).map(found))
     }
 
     /// Returns the rows of a range at the playhead, by an index that it builds if it has to.
@@ -203,33 +199,5 @@ fn as_stored(value: &Value, column_type: Option<ColumnType>) -> Option<Value> {
         | (Some(ColumnType::Integer | ColumnType::Decimal), Value::Bool(_)) => None,
         (Some(ColumnType::Integer | ColumnType::Decimal), _) if is_word(value) => None,
         _ => Some(value.clone()),
-    }
-}
-
-/// Returns a key, and then those that `=` treats as equal to it.
-fn spellings(key: &[Value]) -> Vec<Key> {
-    let mut all = vec![Key::from(key)];
-    for (place, part) in key.iter().enumerate() {
-        let Some(other) = other_spelling(part) else { continue };
-        for earlier in 0..all.len() {
-            let mut key = all[earlier].to_vec();
-            key[place] = other.clone();
-            all.push(key.into());
-        }
-    }
-    all
-}
-
-/// Returns the text of a number, the number in a text, or the usual text of a moment.
-fn other_spelling(value: &Value) -> Option<Value> {
-    match value {
-        Value::Int(_) | Value::Decimal(_) => Some(Value::text(&value.canonical().to_string())),
-        Value::Text(text) if text.starts_with(|it: char| it == '-' || it.is_ascii_digit()) => {
-            let mut scratch = Dictionary::default();
-            let cell = scratch.cell(value);
-            let common = scratch.common(cell);
-            (common != cell).then(|| scratch.value(common))
-        }
-        _ => None,
     }
 }

@@ -243,16 +243,12 @@ fn count_rows(
 
 /// Returns the rows of a view that have the known values of any pattern. Patterns with known values in the
 /// same places are searched together, since there may be as many patterns as rows.
-fn matching_rows(
-    patterns: &[StaleRow],
-    table: &Table,
-    search: &mut StaleSearch<'_>,
-) -> Vec<StaleRow> {
+fn matching_rows(patterns: &[StaleRow], table: &Table, search: &StaleSearch<'_>) -> Vec<StaleRow> {
     let Some(first) = patterns.first() else { return Vec::new() };
     let mut known: Vec<(Vec<usize>, Vec<Value>)> = Vec::new();
     for pattern in patterns {
         let values = pattern.cells.iter().chain(&pattern.key).enumerate();
-        let values = values.filter_map(|(at, value)| Some((at, search.common(value.as_ref()?))));
+        let values = values.filter_map(|(at, value)| Some((at, value.as_ref()?.common())));
         known.push(values.unzip());
     }
     sort::sort(&mut known, Ord::cmp);
@@ -264,7 +260,7 @@ fn matching_rows(
         let matches = by_places.iter().any(|patterns| {
             let value = |at: &usize| row.cells.iter().chain(&row.key).nth(*at)?.as_ref();
             let values = patterns[0].0.iter().filter_map(value);
-            let values: Vec<Value> = values.map(|value| search.common(value)).collect();
+            let values: Vec<Value> = values.map(Value::common).collect();
             patterns.binary_search_by(|(_, known)| known.cmp(&values)).is_ok()
         });
         rows.extend(matches.then_some(row));

@@ -132,8 +132,15 @@ impl<'a> View<'a> {
     }
 
     /// Returns the row with this key. In a derived view, the key is the group's values or the key
-    /// of the source row.
+    /// of the source row. Keys are compared as by `=`, so `42` finds the row of `'42'`.
     pub fn get(self, key: &[Value]) -> Option<Row> {
+        let slot = self.state.table.find_row(key, self.dictionary)?;
+        Some(self.dictionary.values(self.state.table.row(slot)?))
+    }
+
+    /// Returns the row whose key has just this spelling, as a [`Delta`](crate::Delta) names it.
+    #[doc(hidden)]
+    pub fn get_exact(self, key: &[Value]) -> Option<Row> {
         let slot = self.state.table.find_values(key, self.dictionary)?;
         Some(self.dictionary.values(self.state.table.row(slot)?))
     }

@@ -353,6 +353,9 @@ impl Engine {
             {
                 return Err(chunk.damaged("other columns"));
             }
+            for quarantined in &effects.keys {
+                view.table.note_quarantined(quarantined.key());
+            }
             view.table.quarantine_effects = effects;
             for (position, key) in blocked {
                 let key = match (view.has_declared_keys(), &key[..]) {

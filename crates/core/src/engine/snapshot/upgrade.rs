@@ -11,6 +11,7 @@ use crate::sql::{CastType, Expr, Function, Leaf, NumberType, Operator};
 use crate::{Value, ViewDefinition};
 
 const QUOTIENT: &str = "`/` keeps the fraction unless both sides are known integers";
+const EQUAL_KEYS: &str = "keys such as 42 and '42' name one row";
 const AUDIT: &str = "\"*\" leaves out the events of the audit";
 
 impl Engine {
@@ -53,6 +54,9 @@ impl Engine {
             }
         });
         let mut causes = Vec::from_iter(divides.then_some(QUOTIENT));
+        if matches!(&view.fold, FoldStrategy::Declared(declared) if declared.may_merge_keys()) {
+            causes.push(EQUAL_KEYS);
+        }
         let mut add = |cause: Option<_>| causes.extend(cause.filter(|it| !causes.contains(it)));
         self.for_each_own_node(&view.name, &mut |node| add(cause(node)));
         for (from, upcaster) in &self.definitions.upcasters {

@@ -23,7 +23,7 @@ fn engine(rows: &[(&str, &str)]) -> Engine {
 }
 
 #[test]
-fn a_key_finds_the_row_that_equals_finds_and_its_own_first() {
+fn a_key_finds_the_row_that_equals_finds() {
     let moment = r#""2026-02-01T09:00:00.000Z""#;
     let engine =
         engine(&[(r#""42""#, "1"), ("7", "2"), ("8", "3"), (r#""8""#, "4"), (moment, "5")]);
@@ -31,7 +31,7 @@ fn a_key_finds_the_row_that_equals_finds_and_its_own_first() {
 
     assert_eq!(found(Value::Int(42)).as_deref(), Some("1"));
     assert_eq!(found(Value::text("7")).as_deref(), Some("2"));
-    assert_eq!(found(Value::Int(8)).as_deref(), Some("3"));
+    assert_eq!(found(Value::Int(8)).as_deref(), Some("4"));
     assert_eq!(found(Value::text("8")).as_deref(), Some("4"));
     assert_eq!(found(Value::text("2026-02-01T10:00:00+01:00")).as_deref(), Some("5"));
     assert_eq!(found(Value::text("007")), None);

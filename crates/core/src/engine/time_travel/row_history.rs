@@ -108,18 +108,21 @@ impl Engine {
     fn table_history(&self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
         let table = &self.views.all[view].table;
         let dictionary = &self.views.dictionary;
-        let Some(slot) = table.find_values(key, dictionary) else { return VecDeque::new() };
         let values = |row: Option<Vec<_>>| row.map(|row| dictionary.values::<Row>(&row));
-        let key = dictionary.values(table.key(slot));
-        let written = |(event, before, after)| {
-            let before = values(before);
-            let after = values(after);
-            let delta = Delta { key: Arc::clone(&key), before, after };
-            Written { position: self.timeline.position_of(event), delta }
-        };
-        let mut all: Vec<Written> = table.row_history(slot).take(latest).map(written).collect();
-        all.reverse();
-        all.into()
+        let mut all = VecDeque::<Written>::new();
+        // A row that was removed may have come back in another spelling.
+        for slot in table.find_spellings(key, dictionary) {
+            let key = dictionary.values(table.key(slot));
+            for (event, before, after) in table.row_history(slot).take(latest) {
+                let position = self.timeline.position_of(event);
+                let delta =
+                    Delta { key: Arc::clone(&key), before: values(before), after: values(after) };
+                let place = all.partition_point(|written| written.position < position);
+                all.insert(place, Written { position, delta });
+            }
+        }
+        all.drain(..all.len().saturating_sub(latest));
+        all
     }
 
     /// Takes the view back event by event and notes the changes of the row.
@@ -132,14 +135,16 @@ impl Engine {
                 scoped_seek.seek(position.previous());
                 let table = &scoped_seek.views.all[view].table;
                 let dictionary = &scoped_seek.views.dictionary;
-                if table.has_changes()
-                    && let Some(slot) = table.find_values(key, dictionary)
-                    && let Some((_, after, before)) =
-                        table.changes().find(|(changed, ..)| *changed == slot)
-                {
+                let slots = table.find_spellings(key, dictionary);
+                let changes = || table.changes().filter(|(slot, ..)| slots.contains(slot));
+                // The least spelling shows a group, so one slot may lose the row to another.
+                if let Some((slot, ..)) = changes().max_by_key(|(_, after, _)| after.is_some()) {
                     let values = |row: Option<&[_]>| row.map(|row| dictionary.values(row));
-                    let key = dictionary.values(table.key(slot));
-                    let delta = Delta { key, before: values(before), after: values(after) };
+                    let delta = Delta {
+                        key: dictionary.values(table.key(slot)),
+                        before: values(changes().find_map(|(.., before)| before)),
+                        after: values(changes().find_map(|(_, after, _)| after)),
+                    };
                     written.push_front(Written { position, delta });
                 }
                 position = position.previous();

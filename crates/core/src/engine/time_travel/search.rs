@@ -197,10 +197,9 @@ impl Engine {
         let found = self.walk(number, from, to, |views, is_first| {
             let table = &views.all[number].table;
             let dictionary = &views.dictionary;
-            let is_row = |(slot, ..): ChangedRow<'_>| match key {
-                None => true,
-                Some(key) => table.find_values(key, dictionary) == Some(slot),
-            };
+            let slots = key.map(|key| table.find_spellings(key, dictionary));
+            let is_row =
+                |(slot, ..): ChangedRow<'_>| slots.as_ref().is_none_or(|it| it.contains(&slot));
             !is_first && table.changes().any(is_row)
         })?;
         Ok(found.map(|position| if is_back { position.next() } else { position }))

@@ -309,7 +309,7 @@ impl ViewSet {
             column: column.to_string(),
             known: known_columns(&table.columns),
         })?;
-        let slot = table.find_values(key, &self.dictionary).filter(|it| table.row(*it).is_some());
+        let slot = table.find_row(key, &self.dictionary);
         let slot = slot.ok_or_else(|| WhyError::NoRow { view: name.clone(), position })?;
         Ok(CellLocation { view, slot, column: Some(column) })
     }

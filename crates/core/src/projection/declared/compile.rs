@@ -56,6 +56,7 @@ impl DeclaredProjection {
         columns.find_enums(&mut compiler, definition, &parsed);
         columns.describe(&mut compiler, definition)?;
         compiler.find_numbers(definition, &parsed, &columns);
+        let is_source_table = definition.is_source_table(view);
         let mut key = Vec::new();
         for (part, (expr, column)) in parsed.iter().zip(&columns.key).enumerate() {
             let column_type = columns.key_type(part);
@@ -63,7 +64,14 @@ impl DeclaredProjection {
             if let Some(column) = *column {
                 columns.kinds[column] = InferredType::of(&expr, compiler.dictionary);
             }
-            key.push(KeyPart { value: CompiledExpr::of(expr), column_type, column: *column });
+            // The names of two streams may be one moment, and their rows may have different owners.
+            let is_exact = is_source_table || matches!(expr, Expr::Leaf(ClauseOperand::Event(_)));
+            key.push(KeyPart {
+                value: CompiledExpr::of(expr),
+                column_type,
+                column: *column,
+                is_exact,
+            });
         }
         let mut changes = Vec::new();
         let mut plans = Vec::new();
@@ -98,6 +106,7 @@ impl DeclaredProjection {
             enums: compiler.enums.into(),
             numbers: compiler.numbers.into(),
             divides_unknown_types: compiler.divides_unknown_types,
+            is_source_table,
             defaults,
             changes: changes.into(),
             plans: plans.into(),

@@ -162,6 +162,12 @@ impl DeclaredProjection {
         }
         changes.clear();
         let row = table.row(slot);
+        if row.is_none()
+            && self.may_respell(table, data.dictionary)
+            && !table.other_spellings(slot, data.dictionary).is_empty()
+        {
+            return None;
+        }
         let (steps, cells) =
             row.map_or((&plan.first_steps, &self.defaults[..]), |row| (&plan.steps, row));
         if row.is_none() {

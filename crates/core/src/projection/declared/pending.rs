@@ -52,6 +52,11 @@ impl PendingRows {
         self.rows.len() - 1
     }
 
+    /// Returns true if [`PendingRows::find_or_add`] has added a row.
+    pub(super) fn has(&self, slot: Slot) -> bool {
+        self.by_slot.contains_key(&slot)
+    }
+
     /// Returns the index of a row, and true if the row was just added.
     pub(super) fn find_or_add(&mut self, slot: Slot, row: Option<&[Cell]>) -> (usize, bool) {
         if let Some(index) = self.by_slot.get(&slot) {

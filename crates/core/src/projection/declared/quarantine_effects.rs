@@ -11,7 +11,7 @@ use super::{DeclaredProjection, KeyPart, column};
 use crate::Position;
 use crate::log::event::EventField;
 use crate::projection::EventScope;
-use crate::table::{FROZEN, LOOSE, QuarantineEffect, Table};
+use crate::table::{FROZEN, LOOSE, QuarantineEffect, Slot, Table};
 use crate::value::cell::Cell;
 
 const UNKNOWN: Cell = Cell::UNREADABLE;
@@ -27,6 +27,11 @@ pub(crate) struct QuarantinedEvent {
 }
 
 impl QuarantinedEvent {
+    /// Returns true if the key of a slot is blocked from this event on, or from an earlier one.
+    fn waits_in(self, slot: Slot, table: &Table) -> bool {
+        table.blocked.behind(slot).is_some_and(|first| first <= self.position)
+    }
+
     /// Returns the name under which the event's effect is stored for a key whose row is not frozen.
     pub(crate) fn name(self, key: &[Cell]) -> Vec<Cell> {
         let is_stray = self.stream != UNKNOWN && key.iter().all(|cell| *cell == UNKNOWN);
@@ -55,11 +60,17 @@ impl DeclaredProjection {
         }
         for item in items {
             let mut scope = values.as_deref_mut().map(|values| ClauseScope::new(values, item));
-            let key: Vec<Cell> = self
+            let mut key: Vec<Cell> = self
                 .key
                 .iter()
                 .map(|part| part.of(event, scope.as_mut()).unwrap_or(UNKNOWN))
                 .collect();
+            if let (Some(own), Some(scope)) = (table.find(&key), &scope) {
+                let slots = self.spellings(own, table, scope.event.dictionary);
+                if let Some(blocked) = slots.into_iter().find(|slot| event.waits_in(*slot, table)) {
+                    key.copy_from_slice(table.key(blocked));
+                }
+            }
             self.record_key_effect(event, &key, scope, table);
         }
     }
@@ -72,8 +83,10 @@ impl DeclaredProjection {
         scope: Option<ClauseScope<'_, '_>>,
         table: &mut Table,
     ) {
-        let waits = |slot: &_| table.blocked.behind(*slot).is_some_and(|it| it <= event.position);
-        let frozen = table.find(key).filter(|slot| table.retention.is_none() && waits(slot));
+        table.note_quarantined(key);
+        let frozen = table
+            .find(key)
+            .filter(|slot| table.retention.is_none() && event.waits_in(*slot, table));
         let name = if frozen.is_some() { [key, &[FROZEN]].concat() } else { event.name(key) };
         let earlier = table.quarantine_effects.get(&name).and_then(|held| held.effects.last());
         let width = self.columns.len();

@@ -64,9 +64,12 @@ impl DeclaredProjection {
         let mut scope = scope;
         let mut key = Vec::new();
         let mut staged = Vec::new();
-        if self.find_key(&mut scope, &mut key).is_err() || table.find(&key) != Some(traced.slot) {
+        let own = self.find_key(&mut scope, &mut key).ok().and_then(|()| table.find(&key));
+        let slots = own.map(|own| self.spellings(own, table, scope.event.dictionary));
+        if !slots.is_some_and(|slots| slots.contains(&traced.slot)) {
             return;
         }
+        key.copy_from_slice(table.key(traced.slot));
         let TraceRow { row, is_there, place } = tracing;
         if !*is_there && place.is_none() {
             self.begin_row(&key, row);
@@ -194,7 +197,14 @@ impl DeclaredProjection {
         if self.find_key(&mut scope, &mut key).is_err() {
             return;
         }
-        let before = table.find(&key).and_then(|slot| table.row(slot));
+        let is_copied = |slot| rows.contains_key(table.key(slot));
+        let slot = table
+            .find(&key)
+            .map(|own| self.row_slot(own, &is_copied, table, scope.event.dictionary));
+        if let Some(slot) = slot {
+            key.copy_from_slice(table.key(slot));
+        }
+        let before = slot.and_then(|slot| table.row(slot));
         let copy = || before.map_or_else(|| self.new_row(&key), <[Cell]>::to_vec);
         scope.row = rows.entry(key.clone()).or_insert_with(copy);
         scope.previous = before;

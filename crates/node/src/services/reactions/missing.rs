@@ -22,7 +22,8 @@ pub(super) struct MissingRow {
 pub(super) type MissingRows = BTreeMap<HashedId, MissingRow>;
 
 fn missing_rows(engine: &Engine, view: &str, salt: &[u8; 32]) -> MissingRows {
-    let is_absent = |key: &Vec<_>| engine.view(view).is_some_and(|view| view.get(key).is_none());
+    let is_absent =
+        |key: &Vec<_>| engine.view(view).is_some_and(|view| view.get_exact(key).is_none());
     let rows = engine.stale_rows(view).into_iter().filter(|row| row.is_missing);
     rows.filter_map(|row| {
         let key = row.whole_key().filter(is_absent)?;

@@ -209,7 +209,7 @@ fn hand_over(changes: &mut Vec<RowChange>, view: Option<View<'_>>) {
     let handover = |left: &RowChange| {
         let key = left.sibling.clone()?;
         // The views may be past this transaction. Each attempt reads the row again.
-        let row = view.and_then(|view| view.get(&key)).or_else(|| left.delta.before.clone());
+        let row = view.and_then(|view| view.get_exact(&key)).or_else(|| left.delta.before.clone());
         Some(RowChange {
             cause: left.cause,
             delta: Delta { key, before: row.clone(), after: row },

@@ -417,7 +417,9 @@ impl ViewPoll {
         let view = engine.view(&reaction.view);
         let row = |(_, key): &(HashedId, Key)| match engine.stale_row(&reaction.view, key) {
             Some(stale) => Err(stale),
-            None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
+            None => {
+                Ok(view.and_then(|it| it.get_exact(key)).filter(|row| !is_erased(engine, key, row)))
+            }
         };
         poll_result.is_at_head = true;
         poll_result.rows = due.iter().map(row).collect();

@@ -13,7 +13,6 @@ use super::QuarantinedRows;
 use crate::collections::sort;
 use crate::encoding::json::Json;
 use crate::engine::{Engine, ViewState};
-use crate::stale::StaleSearch;
 use crate::table::CandidateRows;
 use crate::value::cell::Cell;
 use crate::{NewEvent, Position, Value};
@@ -37,7 +36,7 @@ impl Engine {
         let candidates = &mut *quarantined.candidates.borrow_mut();
         let is_stray = quarantined.tag().is_text();
         if let Value::Text(stream) = found.search.dictionary.value(quarantined.tag()) {
-            if self.read_stream(view, &stream, candidates, found.search).is_none() {
+            if self.read_stream(view, &stream, candidates).is_none() {
                 return found.rows.extend(view.everything(view.cause(Some(quarantined.first()))));
             }
             for (key, _) in candidates.keys.iter().filter(|(_, at)| *at <= self.position()) {
@@ -45,8 +44,9 @@ impl Engine {
             }
             if table.key_width() == 1 {
                 for value in candidates.values.iter().filter(|_| !view.has_declared_keys()) {
-                    let slot = table.find_values(slice::from_ref(value), found.search.dictionary);
-                    if let Some(slot) = slot.filter(|slot| table.row(*slot).is_some()) {
+                    if let Some(slot) =
+                        table.find_row(slice::from_ref(value), found.search.dictionary)
+                    {
                         found.add(Some(slot), table.key(slot));
                     }
                 }
@@ -57,11 +57,16 @@ impl Engine {
         }
         for slot in core::mem::replace(&mut candidates.scanned, table.slots())..table.slots() {
             let mut parts = table.key(slot).iter().zip(quarantined.key());
-            let value = |cell: &Cell| found.search.dictionary.value(*cell);
+            let dictionary = found.search.dictionary;
             let fits = if is_stray {
-                parts.any(|(cell, _)| candidates.values.binary_search(&value(cell)).is_ok())
+                parts.any(|(cell, _)| {
+                    candidates.values.binary_search(&dictionary.value(*cell).common()).is_ok()
+                })
             } else {
-                parts.all(|(cell, known)| cell == known || *known == Cell::UNREADABLE)
+                parts.all(|(cell, known)| {
+                    *known == Cell::UNREADABLE
+                        || dictionary.common_form(*cell) == dictionary.common_form(*known)
+                })
             };
             candidates.slots.extend(fits.then_some(slot));
         }
@@ -77,7 +82,6 @@ impl Engine {
         view: &ViewState,
         stream: &str,
         candidates: &mut CandidateRows,
-        search: &mut StaleSearch<'_>,
     ) -> Option<()> {
         let version = Some(self.log.version(stream));
         let folded = self.timeline.folded;
@@ -93,7 +97,7 @@ impl Engine {
                 events.push((event.position, event.to_new()));
             }
             if !events.is_empty() {
-                self.fold_alone(view, &events, candidates, search)?;
+                self.fold_alone(view, &events, candidates)?;
             }
         }
         candidates.until = folded;
@@ -108,7 +112,6 @@ impl Engine {
         view: &ViewState,
         events: &[(Position, NewEvent)],
         candidates: &mut CandidateRows,
-        search: &mut StaleSearch<'_>,
     ) -> Option<()> {
         let mut engine = self.emptied().ok()?;
         let index = engine.views.index(&view.name)?;
@@ -138,15 +141,15 @@ impl Engine {
                     table.columns[..table.key_width()] != ["subject"]
                 };
                 if has_other_keys {
-                    view.add_names("", data, &mut values, search);
+                    view.add_names("", data, &mut values);
                 }
                 let keys = if table.key_width() == 1 { &values[..] } else { &values[..1] };
                 let key = |value: &Value| (vec![value.clone(); table.key_width()], *position);
                 candidates.keys.extend(keys.iter().map(key));
                 if !view.has_declared_keys() {
-                    add_all_values(data, &mut values, search);
+                    add_all_values(data, &mut values);
                 }
-                candidates.values.append(&mut values);
+                candidates.values.extend(values.iter().map(Value::common));
                 candidates.slots.clear();
                 candidates.scanned = 0;
             }
@@ -160,39 +163,30 @@ impl Engine {
     }
 }
 
-/// Adds every value in some data and the name of every field, also as a number or as a text where that is possible.
-fn add_all_values(data: Json<'_>, values: &mut Vec<Value>, search: &mut StaleSearch<'_>) {
-    data.elements().for_each(|element| add_all_values(element, values, search));
+/// Adds every value in some data and the name of every field.
+fn add_all_values(data: Json<'_>, values: &mut Vec<Value>) {
+    data.elements().for_each(|element| add_all_values(element, values));
     for (field, member) in data.members() {
-        let name = Value::text(&field);
-        values.extend([search.common(&name), name]);
-        add_all_values(member, values, search);
+        values.push(Value::text(&field));
+        add_all_values(member, values);
     }
     // A list or an object may be a key as a whole.
     if let Some(value) = Value::from_json(data).filter(|value| !value.is_null()) {
-        values.extend([search.common(&value), Value::text(data.text()), value]);
+        values.extend([Value::text(data.text()), value]);
     }
 }
 
 impl ViewState {
     /// Adds the values in a field that may be meant as a key: any if the field is named like a column
     /// of the key, none if like another column, and otherwise texts.
-    fn add_names(
-        &self,
-        field: &str,
-        data: Json<'_>,
-        names: &mut Vec<Value>,
-        search: &mut StaleSearch<'_>,
-    ) {
+    fn add_names(&self, field: &str, data: Json<'_>, names: &mut Vec<Value>) {
         if data.text().starts_with(['[', '{']) {
-            data.elements().for_each(|element| self.add_names(field, element, names, search));
-            return data
-                .members()
-                .for_each(|(field, it)| self.add_names(&field, it, names, search));
+            data.elements().for_each(|element| self.add_names(field, element, names));
+            return data.members().for_each(|(field, it)| self.add_names(&field, it, names));
         }
         let Some(name) = Value::from_json(data).filter(|name| !name.is_null()) else { return };
         match self.table.columns.iter().position(|column| column == field) {
-            Some(column) if column < self.key_columns => names.extend([search.common(&name), name]),
+            Some(column) if column < self.key_columns => names.extend([name.common(), name]),
             None if matches!(name, Value::Text(_)) => names.push(name),
             _ => {}
         }

@@ -98,6 +98,7 @@ impl ViewState {
         let mut cells = vec![None; key.len()];
         cells.resize(table.columns.len(), Some(Cell::UNREADABLE));
         let effect = QuarantineEffect { cells, may_write: true, may_delete: true };
+        table.note_quarantined(&key);
         table.quarantine_effects.put(&event.name(&key), event.position, effect);
     }
 }

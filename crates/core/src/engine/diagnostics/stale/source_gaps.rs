@@ -123,7 +123,7 @@ impl ViewState {
         let table = &self.table;
         let Some(keys) = &cells.keys else {
             return match known(&wanted.key) {
-                Some(key) => Some(table.find_values(&key, search.dictionary).into_iter().collect()),
+                Some(key) => Some(table.find_spellings(&key, search.dictionary)),
                 None => (table.slots() <= MAX_LISTED_KEYS).then(|| (0..table.slots()).collect()),
             };
         };
