@@ -53,7 +53,9 @@ pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use noticed::{app_notices, quarantine_notices};
 pub use projector::Definition;
-pub use reader::{Reader, end_input, hold_part, plain_reader, read_part, set_id_prefix};
+pub use reader::{
+    Reader, end_input, hold_part, order_input, plain_reader, read_part, set_id_prefix,
+};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 thread_local! {

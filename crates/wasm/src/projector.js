@@ -16,6 +16,19 @@ const MOST_DECIMALS = 18;
 /** The length at which the message of an exception is cut. */
 const LONGEST_MESSAGE = 1000;
 
+/** Only numbers, booleans and texts that begin like a number have other spellings. */
+const MAY_HAVE_SPELLINGS = /[[,](?:"?[-\d]|[tf])/;
+
+/** Returns a function that gives the same text for the JSON of all equal keys, such as 42 and "42". */
+function identities(common) {
+  const known = new Map();
+  return (name) => {
+    if (!MAY_HAVE_SPELLINGS.test(name)) return name;
+    if (!known.has(name)) known.set(name, common(name) ?? name);
+    return known.get(name);
+  };
+}
+
 /** An event. A field is cut out of the batch's text only when a handler reads it. */
 class Event {
   #batch;
@@ -77,14 +90,16 @@ class Event {
 /** The rows of a view as handlers see them during one batch. */
 class Rows {
   #find;
+  #identityOf;
   #key;
   #columns;
-  /** Rows by the JSON of their keys, with all columns; null for a row that does not exist. */
+  /** Rows by the identities of their keys, with all columns; null for a row that does not exist. */
   #rows = new Map();
-  /** The rows that the current event changed; undefined while no handler runs. */
+  /** The rows that the current event changed, each with the JSON of its key; undefined while no handler runs. */
   #changed;
 
-  constructor(key, columns, find) {
+  constructor(key, columns, find, identityOf) {
+    this.#identityOf = identityOf;
     this.#key = key;
     this.#columns = columns;
     this.#find = find;
@@ -106,8 +121,8 @@ class Rows {
   /** Ends an event and returns its changes as JSON. */
   keep() {
     const changes = [];
-    for (const [name, row] of this.#changed) {
-      this.#rows.set(name, row);
+    for (const [identity, { name, row }] of this.#changed) {
+      this.#rows.set(identity, row);
       const values = row?.slice(this.#key.length).map(written).join();
       changes.push(row ? `[${name},[${values}]]` : `[${name},null]`);
     }
@@ -135,14 +150,15 @@ class Rows {
   }
 
   #row(name) {
-    const changed = this.#open().get(name);
-    if (changed !== undefined) {
-      return changed;
+    const changes = this.#open();
+    const identity = this.#identityOf(name);
+    if (changes.has(identity)) {
+      return changes.get(identity).row;
     }
-    let row = this.#rows.get(name);
+    let row = this.#rows.get(identity);
     if (row === undefined) {
       row = read(this.#find(name));
-      this.#rows.set(name, row);
+      this.#rows.set(identity, row);
     }
     return row;
   }
@@ -150,7 +166,9 @@ class Rows {
   #get(key) {
     const row = this.#row(this.#named(key));
     const columns = [...this.#key, ...this.#columns];
-    return row ? Object.fromEntries(columns.map((column, at) => [column, row[at]])) : undefined;
+    // The spelling that is known here depends on where the batch began, so a handler gets its own.
+    const cell = (at) => (at < key.length && written(key[at]) !== written(row[at]) ? key[at] : row[at]);
+    return row ? Object.fromEntries(columns.map((column, at) => [column, cell(at)])) : undefined;
   }
 
   #set(key, row) {
@@ -174,7 +192,7 @@ class Rows {
   }
 
   #change(name, row) {
-    this.#open().set(name, row?.map((value) => value ?? null) ?? null);
+    this.#open().set(this.#identityOf(name), { name, row: row?.map((value) => value ?? null) ?? null });
   }
 }
 
@@ -262,7 +280,10 @@ export class Projector {
     const { key, columns, events, project, on, "~run": run, "~json": json } = definition;
     this.#parse = json?.parseExact ?? JSON.parse;
     this.keepsStates = run !== undefined;
-    if (run) this.run = (text, ends, numbers, find) => run({ text, ends: ends.slice(), numbers: numbers.slice() }, find, message);
+    if (run) {
+      this.run = (text, ends, numbers, find, common) =>
+        run({ text, ends: ends.slice(), numbers: numbers.slice() }, { find, identityOf: identities(common) }, message);
+    }
     this.key = names(key, "key");
     this.columns = names(columns, "columns");
     if (this.key.length === 0) {
@@ -293,10 +314,10 @@ export class Projector {
   }
 
   /** Folds a batch of events. Returns for each the text of its changes, or of why it is refused. */
-  run(text, ends, numbers, find) {
+  run(text, ends, numbers, find, common) {
     // These are views of memory that moves when it grows.
     const batch = { text, ends: ends.slice(), numbers: numbers.slice(), parse: this.#parse };
-    const rows = new Rows(this.key, this.columns, find);
+    const rows = new Rows(this.key, this.columns, find, identities(common));
     const view = rows.view();
     const refused = new Set();
     const answers = [];

@@ -92,6 +92,7 @@ extern "C" {
         ends: &[u32],
         numbers: &[f64],
         find: &dyn Fn(String) -> Option<String>,
+        common: &dyn Fn(String) -> Option<String>,
     ) -> Result<String, JsValue>;
 }
 
@@ -130,6 +131,10 @@ impl BatchProjector for Projector {
         true
     }
 
+    fn merges_equal_keys(&self) -> bool {
+        true
+    }
+
     fn project(
         &self,
         events: &[Event<'_>],
@@ -148,7 +153,14 @@ impl BatchProjector for Projector {
             // A projection needs only the index of its state.
             Some(if keeps_states { row.last()?.to_string() } else { written(&row) })
         };
-        match self.handlers.run(&batch.text, &batch.ends, &batch.numbers, &find) {
+        let common = |key: String| {
+            let mut key = values(Json::parse(&key).ok()?)?;
+            for part in &mut key {
+                *part = part.common();
+            }
+            Some(written(&key))
+        };
+        match self.handlers.run(&batch.text, &batch.ends, &batch.numbers, &find, &common) {
             Ok(results) => read(&results),
             Err(error) => vec![refused(&format!("{error:?}"))],
         }

@@ -20,6 +20,10 @@ use crate::values::out_untyped;
 /// The bytes of an input that are copied at once.
 const SLICE_BYTES: u32 = 1 << 18;
 
+const CHOOSE_READING: &str = "set `mapping`, `timeFormat` or `decimalMark`";
+const CHOOSE_ORDER: &str =
+    "set `order` to \"time\" to sort the events, or to \"file\" to keep their order";
+
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
 export interface ReadOptions {
@@ -43,12 +47,23 @@ pub struct Reader {
     options: ReadOptions,
     form: InputForm,
     id_prefix: Option<String>,
+    order: InputOrder,
     /// The core's reader, once the first bytes have decided the format.
     begun: Option<core::Reader>,
     /// What its engine had read before this input.
     before: Option<IntakeMark>,
     /// The input of a local log, which gets it only after its end.
     held: Option<Box<Input>>,
+}
+
+/// The order in which the events of an input follow each other.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum InputOrder {
+    #[default]
+    File,
+    /// That of the file, which is a guess if the times contradict it.
+    Checked,
+    Time,
 }
 
 /// The counts of an engine's intake at some time.
@@ -125,6 +140,14 @@ pub fn set_id_prefix(reader: &mut Reader, prefix: String) {
     reader.id_prefix = Some(prefix);
 }
 
+/// Lets a reader sort its input by time, or else report a guess if the times contradict its order.
+///
+/// @internal
+#[wasm_bindgen(js_name = orderInput)]
+pub fn order_input(reader: &mut Reader, sorts: bool) {
+    reader.order = if sorts { InputOrder::Time } else { InputOrder::Checked };
+}
+
 /// Reads a part of an input, of any length. Returns true if no record of the input was refused so far.
 ///
 /// @internal
@@ -160,7 +183,9 @@ pub fn hold_part(
     })?;
     reader.held = held;
     match reader.held.as_mut().and_then(|held| held.file_mut()) {
-        Some(file) if !file.intake().refusals.is_empty() => IntakeMark::default().added_since(file),
+        Some(file) if !file.intake().refusals.is_empty() => {
+            IntakeMark::default().added_since(file, None)
+        }
         _ => Ok(JsValue::UNDEFINED),
     }
 }
@@ -172,7 +197,18 @@ pub fn hold_part(
 pub fn end_input(engine: &mut Engine, reader: &mut Reader) -> Result<JsValue, JsValue> {
     let before = reader.before.unwrap_or_else(|| IntakeMark::of(&engine.inner));
     engine.finish(reader)?;
-    before.added_since(&mut engine.inner)
+    let mut doubt = None;
+    if reader.order != InputOrder::File && before.accepted + 1 < engine.inner.intake().accepted {
+        let ordered = engine.take(|engine| {
+            if reader.order == InputOrder::Time {
+                return engine.order_by_time_after(before.start(engine));
+            }
+            doubt = reader.doubtful_order(engine, before);
+            Ok(())
+        });
+        ordered?.map_err(with_code(Code::StorageFailed))?;
+    }
+    before.added_since(&mut engine.inner, doubt)
 }
 
 /// Takes the next bytes of an input.
@@ -192,8 +228,23 @@ impl Reader {
         let held = self.held.as_deref_mut()?;
         if let Some(mut reader) = self.begun.take() {
             held.finish(&mut reader);
+            if self.order == InputOrder::Time {
+                held.sort_by_time();
+            }
         }
         Some(held)
+    }
+
+    /// Returns the events that put the order of the input in doubt. Its events are the last of the log.
+    pub(crate) fn doubtful_order(
+        &self,
+        engine: &core::Engine,
+        before: IntakeMark,
+    ) -> Option<core::OutOfOrder> {
+        if self.order != InputOrder::Checked {
+            return None;
+        }
+        engine.log().doubtful_order(before.start(engine), self.options.mapping.is_some())
     }
 
     /// Passes bytes on in slices. One is longer only if that may decide how the input's dates are written.
@@ -247,10 +298,21 @@ impl IntakeMark {
         Self { accepted, duplicates, refused, listed: refusals.len() }
     }
 
+    /// Returns the position before the events that an engine has accepted since.
+    fn start(self, engine: &core::Engine) -> core::Position {
+        let accepted = engine.intake().accepted.saturating_sub(self.accepted);
+        core::Position::new(engine.head().get().saturating_sub(accepted))
+    }
+
     /// Returns the result of an input. Its refusals leave the engine, whose list has room only for the first ones.
-    pub(crate) fn added_since(self, engine: &mut core::Engine) -> Result<JsValue, JsValue> {
+    pub(crate) fn added_since(
+        self,
+        engine: &mut core::Engine,
+        doubt: Option<core::OutOfOrder>,
+    ) -> Result<JsValue, JsValue> {
         let refusals = engine.take_refusals(self.listed);
-        let guess = engine.take_guess().map(|notice| notice.to_string());
+        let guess = engine.take_guess().map(|notice| format!("{notice}: {CHOOSE_READING}"));
+        let guess = guess.or_else(|| doubt.map(|found| format!("{found}: {CHOOSE_ORDER}")));
         let now = engine.intake();
         let added = Added {
             accepted: now.accepted.saturating_sub(self.accepted),

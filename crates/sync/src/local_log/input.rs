@@ -28,6 +28,7 @@ pub struct Input {
     runs: Vec<ChunkRun>,
     /// The events of a file.
     file: Option<Engine>,
+    is_sorted: bool,
 }
 
 /// Chunks that follow each other, and the reader before them. Between two runs lies a part of an overlong record.
@@ -40,7 +41,16 @@ struct ChunkRun {
 impl Input {
     /// Creates an empty input.
     pub fn new(kind: InputKind) -> Self {
-        Self { kind, runs: Vec::new(), file: (kind != InputKind::Program).then(Engine::default) }
+        let file = (kind != InputKind::Program).then(Engine::default);
+        Self { kind, runs: Vec::new(), file, is_sorted: false }
+    }
+
+    /// Lets the events of an input that has ended follow each other by time.
+    pub fn sort_by_time(&mut self) {
+        self.is_sorted = true;
+        if let Some(file) = &mut self.file {
+            sort_after(file, Position::START);
+        }
     }
 
     /// Takes the next chunk. All chunks come with the same reader.
@@ -84,6 +94,7 @@ impl Input {
 
     /// Appends the new events to the log of an engine.
     pub(super) fn replay(&self, engine: &mut Engine) {
+        let after = engine.head();
         for (at, run) in self.runs.iter().enumerate() {
             let mut reader = run.reader.clone();
             for chunk in &run.chunks {
@@ -92,6 +103,9 @@ impl Input {
             if at + 1 == self.runs.len() {
                 engine.finish(&mut reader);
             }
+        }
+        if self.is_sorted {
+            sort_after(engine, after);
         }
     }
 
@@ -125,6 +139,11 @@ impl Input {
     fn begin_run(&mut self, reader: &Reader) {
         self.runs.push(ChunkRun { reader: reader.clone(), chunks: Vec::new() });
     }
+}
+
+fn sort_after(engine: &mut Engine, after: Position) {
+    // Only spilled events can fail to be read, and `Engine::failure` reports that.
+    let _ = engine.order_by_time_after(after);
 }
 
 fn records_read(engine: &Engine) -> u64 {

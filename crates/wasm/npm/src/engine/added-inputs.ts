@@ -80,7 +80,11 @@ export class AddedInputs {
   }
 
   #begin(form: InputForm): OpenInput {
-    this.#open ??= { reader: new InputReader(this.#engine, form), start: this.#engine.confirmed, messages: [] };
+    this.#open ??= {
+      reader: new InputReader(this.#engine, form, "memory"),
+      start: this.#engine.confirmed,
+      messages: [],
+    };
     return this.#open;
   }
 

@@ -6,7 +6,7 @@ import { newId } from "../events.js";
 import { Reader } from "../exports.js";
 import type { AddOptions, InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
-import { endInput, holdPart, type LocalSteps, plainReader, readPart, setIdPrefix } from "./bindings.js";
+import { endInput, holdPart, type LocalSteps, orderInput, plainReader, readPart, setIdPrefix } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
 
 let encoder: TextEncoder | undefined;
@@ -27,19 +27,23 @@ export class InputReader {
   /** True if its name tells its rows from those of other files. */
   #isNamed: boolean;
 
-  /** The events of a `local` log may meet those of another device. */
-  constructor(engine: HostedEngine, form: InputForm, log?: "local") {
+  /** Only an input of `add` has a `log`. The events of a `local` one may meet those of another device. */
+  constructor(engine: HostedEngine, form: InputForm, log?: "local" | "memory") {
     this.#engine = engine;
-    const { skipRefused, ...options }: AddOptions = (form !== "plain" && form) || {};
+    const { skipRefused, order, ...options }: AddOptions = (form !== "plain" && form) || {};
     const { mapping, name } = options;
+    if (order !== undefined && order !== "time" && order !== "file") {
+      throw coded("argument-invalid", `expected "time" or "file" for \`order\`, found "${order}"`);
+    }
     this.skipsRefused = skipRefused === true;
     this.#reader = form === "plain" ? plainReader() : new Reader(options);
+    if (log && order !== "file") orderInput(this.#reader, order === "time");
     this.#isNamed = Boolean(mapping && name && !mapping.id);
     // Rows without ids get their numbers, so equal ones in the same line of two files would count as duplicates.
     // A name is their source, unless they have their own.
     if (this.#isNamed) setIdPrefix(this.#reader, mapping?.source ? `${name}#` : "");
     // Plain numbers take less time and memory, and in an empty log they repeat nothing.
-    else if (mapping && (log || engine.head > 0)) setIdPrefix(this.#reader, `${newId()}#`);
+    else if (mapping && (log === "local" || engine.head > 0)) setIdPrefix(this.#reader, `${newId()}#`);
   }
 
   /** Returns true if no record was refused so far. */
@@ -64,11 +68,7 @@ export class InputReader {
   /** Throws `event-invalid` or `id-taken` for the first refused record of a result, or `input-ambiguous`. */
   requireWhole({ refused, refusals: [first], guess }: Added): void {
     if (this.skipsRefused || (refused === 0 && !guess)) return;
-    if (refused === 0)
-      throw coded(
-        "input-ambiguous",
-        `nothing was added: set \`mapping\`, \`timeFormat\` or \`decimalMark\` (${guess})`,
-      );
+    if (refused === 0) throw coded("input-ambiguous", `nothing was added: ${guess}`);
     const record = first ? `line ${first.line} is refused: ${first.reason}: ${first.excerpt}` : "a record is refused";
     if (first?.code !== "id-taken") throw coded("event-invalid", `nothing was added, since ${record}`);
     const cause = this.#isNamed ? "another file had this `name`, and " : "";

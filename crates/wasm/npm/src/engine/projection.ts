@@ -16,13 +16,18 @@ import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projecti
 /** The result of an event that changes no row. */
 const UNCHANGED = "[]";
 
-/** Returns the index in the row with a key, as it was before the batch. Both are JSON. */
-type FindIndex = (key: string) => string | undefined;
+/** The engine's rows as they were before the batch. Keys are JSON. */
+interface StoredRows {
+  /** Returns the index in the row with a key. */
+  find(key: string): string | undefined;
+  /** Returns the same text for all keys that name one row, such as 42 and "42". */
+  identityOf(key: string): string;
+}
 
-/** A row while a batch is folded. Its state is null while it does not exist. */
-interface BatchRow {
+/** A key while a batch is folded. All its spellings share the row, whose state is null while it does not exist. */
+interface BatchKey {
   keyText: string;
-  state: unknown;
+  row: { state: unknown };
 }
 
 interface RunningView {
@@ -92,18 +97,25 @@ export class ProjectionStates {
   }
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
-  #run(running: RunningView, batch: EventBatch, find: FindIndex, messageOf: (error: unknown) => string): string {
+  #run(running: RunningView, batch: EventBatch, stored: StoredRows, messageOf: (error: unknown) => string): string {
     running.reducer.beginBatch();
-    const rows = new Map<RowId, BatchRow>();
+    const keys = new Map<RowId, BatchKey>();
+    const rows = new Map<string, BatchKey["row"]>();
     const rowWith = (key: RowId) => {
-      let row = rows.get(key);
-      if (!row) {
+      let known = keys.get(key);
+      if (!known) {
         const keyText = `[${cellText(key, "id")}]`;
-        const index = find(keyText);
-        row = { keyText, state: index === undefined ? null : this.#states[Number(index)] };
-        rows.set(key, row);
+        const identity = stored.identityOf(keyText);
+        let row = rows.get(identity);
+        if (!row) {
+          const index = stored.find(keyText);
+          row = { state: index === undefined ? null : this.#states[Number(index)] };
+          rows.set(identity, row);
+        }
+        known = { keyText, row };
+        keys.set(key, known);
       }
-      return row;
+      return known;
     };
     const heldStreams = new Set<string>();
     const results = eventsOf(batch).map((event) => {
@@ -121,7 +133,7 @@ export class ProjectionStates {
   }
 
   /** Folds an event into its row, and returns the change. After an exception, the row is as it was. */
-  #apply({ view, reducer }: RunningView, row: BatchRow, event: PlainEvent): string {
+  #apply({ view, reducer }: RunningView, { keyText, row }: BatchKey, event: PlainEvent): string {
     const state = reducer.next(row.state, event, this.arePosted ? checkPostable : undefined);
     if (Object.is(state, row.state)) return UNCHANGED;
     let cells = "null";
@@ -132,7 +144,7 @@ export class ProjectionStates {
       cells += `${this.#states.push(state) - 1}]`;
     }
     row.state = state;
-    return `[[${row.keyText},${cells}]]`;
+    return `[[${keyText},${cells}]]`;
   }
 }
 

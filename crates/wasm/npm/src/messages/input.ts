@@ -6,6 +6,8 @@ import type { Added } from "./news.js";
 export interface AddOptions extends ReadOptions {
   /** True to store the readable records of an input, and to report the others in the result instead of throwing. */
   skipRefused?: boolean | undefined;
+  /** `time` sorts the events of the input, and `file` keeps their order. One of them is needed if time runs backwards. */
+  order?: "time" | "file" | undefined;
 }
 
 /** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */

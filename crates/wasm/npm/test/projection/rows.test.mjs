@@ -169,3 +169,37 @@ test("wrong options are refused", () => {
     assert.throws(() => projection({ key, evolve: () => null, ...wrong }), { code: "argument-invalid", message });
   }
 });
+
+test("equal keys name one row of a reducer and of a projector, in any batches", async (context) => {
+  const NOON = "2026-01-02T12:00:00Z";
+  const users = [42, "42", "042", NOON, "2026-01-02T13:00:00+01:00", 7, "7", "7", 7];
+  const events = users.map((user, at) => ({ type: at === 6 ? "Left" : "Invited", subject: "team", data: { user } }));
+  const evolve = (state, { type }) => (type === "Left" ? null : { n: (state?.n ?? 0) + 1 });
+  const project = (event, view) => {
+    const key = [event.data.user];
+    const row = evolve(view.get(key), event);
+    return row ? view.set(key, { ...view.get(key), ...row }) : view.delete(key);
+  };
+  const views = {
+    reduced: projection({ key: (event) => event.data.user, evolve, columns: ["n"] }),
+    projected: { key: ["id"], columns: ["n"], events: "*", project },
+  };
+  for (const batches of [[events], events]) {
+    const db = await open(context, { views });
+    for (const batch of batches) await db.add(batch);
+    for (const view of Object.keys(views)) {
+      const rows = (await db.query({ view })).map(({ id, n }) => [id, n]);
+      assert.deepEqual(
+        rows,
+        [
+          [42, 2],
+          ["042", 1],
+          [NOON, 2],
+          ["7", 2],
+        ],
+        view,
+      );
+      assert.equal((await db.history(view, "42")).changes.length, 2, view);
+    }
+  }
+});

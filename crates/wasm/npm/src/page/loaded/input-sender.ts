@@ -17,6 +17,7 @@ const ADD_OPTIONS: OptionKinds<AddOptions> = {
   timeFormat: "string",
   decimalMark: "string",
   skipRefused: "boolean",
+  order: "string",
 };
 
 export class InputSender {

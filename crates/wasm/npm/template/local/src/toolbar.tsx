@@ -37,6 +37,6 @@ async function importFile(db: Client, picker: HTMLInputElement) {
   // Otherwise, choosing the same file again would be no change.
   picker.value = "";
   if (!file) return;
-  const { refused } = await db.add(file.stream(), { format: "ndjson" });
+  const { refused } = await db.add(file.stream(), { format: "ndjson", order: "file" });
   if (refused > 0) throw new Error(`${refused} of the lines in ${file.name} cannot be read.`);
 }
