@@ -150,6 +150,22 @@ for (const local of [false, true]) {
     assert.deepEqual([accepted, (await db.query(query))[0].cents], [[50, 50, 50, 50, 0], 200]);
   });
 
+  test(`a named file may grow ${place}, but shares no row with another file`, async (context) => {
+    const db = await open(context, { local });
+    const mapping = { type: "type", subject: "shop" };
+    const add = (name, all, source) => {
+      const rows = all.map((cents) => `Sold,a,${cents}\n`).join("");
+      return db.add(Buffer.from(`type,shop,cents\n${rows}`), { name, mapping: { ...mapping, source } });
+    };
+
+    await add("bank.csv", [500, 4]);
+    assert.equal((await add("bank.csv", [500, 4, 1])).accepted, 1);
+    await assert.rejects(add("bank.csv", [500, 7]), { code: "id-taken", message: /another file had this `name`/ });
+    for (const name of ["may.csv", "june.csv", "june.csv"]) await add(name, [10], "shop");
+
+    assert.equal((await db.query(query))[0].cents, 525);
+  });
+
   test(`a known id is a duplicate ${place} only with the same content`, async (context) => {
     const db = await open(context, { local });
     const action = { type: "tasks/renamed", id: "t-1", text: "Buy tea" };

@@ -38,12 +38,12 @@ test("undo and redo move whole steps, and a new step ends redo", async (context)
   assert.deepEqual([...state(), live.result.isCurrent], [10, true, false, true]);
 });
 
-test("waiting commands show at once, keep their order with other calls, and can be withdrawn", async (context) => {
+test("waiting commands keep their order with other calls, also with a query, and can be withdrawn", async (context) => {
   const db = await new Folder(context).open();
   const calls = [add(db, 1), add(db, 10), db.undo(), add(db, 100)];
   const withdrawn = assert.rejects(add(db, 1_000, { key: "late" }), { code: "aborted" });
 
-  assert.deepEqual([await sum(db), db.pending.length, await db.withdraw("late")], [1_111, 4, true]);
+  assert.deepEqual([await db.withdraw("late"), db.pending.length, await sum(db)], [true, 3, 101]);
   await Promise.all([...calls, withdrawn]);
   assert.deepEqual([await sum(db), db.pending], [101, []]);
 });
