@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { violations } from "./history.mjs";
 import { until } from "./machine.mjs";
 
-const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "index.js")).href);
+const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
 await init();
 
 export { connect };

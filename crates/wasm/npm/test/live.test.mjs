@@ -9,7 +9,7 @@ import { chromium } from "playwright-core";
 
 import { Clients, Server, event, p99 } from "./server.mjs";
 
-const module = join(process.env.CONSUMER, "node_modules/everview/index.js");
+const module = join(process.env.CONSUMER, "node_modules/everview/everview.js");
 const { connect, Engine, init } = await import(pathToFileURL(module).href);
 
 /** How often the server is killed in the longest test. */
@@ -47,7 +47,7 @@ async function connectedPage(context, url) {
   });
   await page.goto(`${url}/healthz`);
   await page.evaluate(async (url) => {
-    const { connect, init } = await import(`${url}/node_modules/everview/index.js`);
+    const { connect, init } = await import(`${url}/node_modules/everview/everview.js`);
     await init();
     globalThis.live = await connect(url);
   }, url);
