@@ -39,7 +39,9 @@ async function behindNetwork(context, url) {
 const NAMES = { names: { key: "data.title", on: { Named: { set: { n: "data.n" } } } } };
 const UPCASTERS = { "Named.v1": { to: "Named", rename: { name: "title" } } };
 const look = decider({
-  Look: (events, { key }, { row, ...context }) => [{ type: "Saw", data: { events, row: row("names", key), context } }],
+  Look: (events, { key }, { row, rows: _, ...context }) => [
+    { type: "Saw", data: { events, row: row("names", key), context } },
+  ],
 });
 
 test("a decider gets its context, and upcast events, also in a fork", () => {

@@ -10,12 +10,15 @@ import type { PlainEvent } from "./projection-batch.js";
 type Fields = Record<string, unknown>;
 
 /**
- * The number of values that the check may copy: at most, and for each batch and event. A copy takes time in proportion
- * to the whole state, and a reducer only to what it changes. So a long load checks a sample of the events of large states.
+ * The number of values that the check may copy for one type of event: at most, and for each batch and event. A copy takes
+ * time in proportion to the whole state, and a reducer only to what it changes. So a long load checks a sample.
  */
-const MAX_CREDIT = 250_000;
+const MAX_CREDIT = 20_000;
 const BATCH_CREDIT = 1_000;
-const EVENT_CREDIT = 32;
+const EVENT_CREDIT = 2;
+
+/** The credit for an event that returns the state it was given, as most reducers that mutate do. */
+const UNCHANGED_CREDIT = 32;
 
 /** A mutable copy of a frozen state. Unlike `structuredClone`, it keeps classes. */
 class StateCopy {
@@ -76,16 +79,15 @@ function mutationError(detail: string): TypeError {
 /** The reducer of one view. */
 export class FrozenReducer {
   #reducer: Reducer;
-  #credit = MAX_CREDIT;
-  /** The types of which an event has been checked on a state that exists. */
-  #checkedTypes = new Set<string>();
+  /** By type of event, so a frequent one leaves enough for a rare one. */
+  #credits = new Map<string, { values: number }>();
 
   constructor(reducer: Reducer) {
     this.#reducer = reducer;
   }
 
   beginBatch(): void {
-    this.#credit = Math.min(this.#credit + BATCH_CREDIT, MAX_CREDIT);
+    for (const credit of this.#credits.values()) credit.values += BATCH_CREDIT;
   }
 
   /**
@@ -116,16 +118,21 @@ export class FrozenReducer {
     }
     // This comes first, so the check cannot change a part of the event that is now in the state.
     if (next !== state) shareValue(next, state, onInstance);
-    if (!hadCopy && typeof given === "object" && given !== null && this.#losesChange(state, event)) {
+    const earned = next === given ? UNCHANGED_CREDIT : EVENT_CREDIT;
+    if (!hadCopy && typeof given === "object" && given !== null && this.#losesChange(state, event, earned)) {
       throw mutationError("outside strict mode, the change would be lost");
     }
     return next ?? null;
   }
 
-  #losesChange(state: unknown, event: PlainEvent): boolean {
-    this.#credit += EVENT_CREDIT;
-    if (this.#credit < 0 && this.#checkedTypes.has(event.type)) return false;
-    if (state !== null) this.#checkedTypes.add(event.type);
+  #losesChange(state: unknown, event: PlainEvent, earned: number): boolean {
+    let credit = this.#credits.get(event.type);
+    if (!credit) {
+      credit = { values: MAX_CREDIT };
+      this.#credits.set(event.type, credit);
+    }
+    credit.values = Math.min(credit.values + earned, MAX_CREDIT);
+    if (credit.values < 0) return false;
     const { evolve, initial } = this.#reducer;
     let copy: StateCopy | undefined;
     try {
@@ -135,7 +142,7 @@ export class FrozenReducer {
     } catch {
       // The copy lacks private fields, and a state with a cycle has none. The first call has counted.
     }
-    this.#credit = Math.min(this.#credit - (copy?.size ?? MAX_CREDIT), MAX_CREDIT);
+    credit.values -= copy?.size ?? MAX_CREDIT;
     return copy?.isChanged ?? false;
   }
 }

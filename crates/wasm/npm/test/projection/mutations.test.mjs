@@ -36,9 +36,13 @@ test("a reducer that changes its state outside strict mode is refused", async (c
 });
 
 test("so is one that does it late in a long load, or to a part that all first states share", async (context) => {
-  const late = sloppy("if (n < 30000) return { ...state, n }; state.n = n; return state");
-  const events = Array.from({ length: 30_000 }, (_, at) => added("a", at + 1));
+  const late = sloppy("if (n < 5000) return { ...state, n }; state.n = n; return state");
+  const events = Array.from({ length: 5_000 }, (_, at) => added("a", at + 1));
   assert.match(await refusalOf(context, { evolve: late }, events), /changes its state/);
+
+  const rare = sloppy("if (event.type === 'Rare') state.inner.n = n; return { ...state, n }");
+  events.at(-1).type = "Rare";
+  assert.match(await refusalOf(context, { evolve: rare }, events), /changes its state/);
 
   const inner = { n: 0 };
   const sharing = { initial: () => ({ inner }), evolve: sloppy("state.inner.n += n; return state") };
