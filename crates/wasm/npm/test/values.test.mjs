@@ -87,6 +87,8 @@ test("what JSON would drop or change is refused with its path, wherever it comes
     assert.throws(() => engine.dispatch({ type: "Put", stream: "a", data: n }, 0), refusal("data"));
   }
   assert.equal(db.head, 0);
+  engine.define(JSON.stringify({ views: { tasks } }));
+  assert.deepEqual(engine.query({ view: "tasks", limit: Infinity }).rows, []);
   engine.free();
 });
 

@@ -30,12 +30,18 @@ function withJson(definition: unknown): unknown {
   return new Proxy(definition, { get: (own, name) => (name === "~json" ? JSON_FUNCTIONS : Reflect.get(own, name)) });
 }
 
+function takeArgument(value: unknown): unknown {
+  if (typeof value !== "object" || !value) return value;
+  const hasNoLimit = "limit" in value && value.limit === Infinity;
+  return takeValue(hasNoLimit ? { ...value, limit: undefined } : value, "argument");
+}
+
 /** Call it before an engine gets functions. */
 export function installExactData(): void {
   if (isInstalled) return;
   isInstalled = true;
   mapArguments(["register", "registerDecider"], withJson);
-  mapArguments(DATA_METHODS, (value) => (typeof value === "object" ? takeValue(value, "argument") : value));
+  mapArguments(DATA_METHODS, takeArgument);
 }
 
 function mapArguments(methods: string[], map: (value: unknown) => unknown): void {
