@@ -91,16 +91,16 @@ async function startShop(page: Page, dashboard: string | undefined, local: boole
     });
     const db = await Everview.open({ app, ...(local && { local, keep: "shop" }) });
     const events: object[] = [];
-    const network = { isOffline: false };
     const backend = {
       name: "shop",
       pollMs: 200,
+      isOffline: false,
       async pull(after = 0) {
-        if (network.isOffline) throw new Error("no connection");
+        if (backend.isOffline) throw new Error("no connection");
         return { events: events.slice(after), hasMore: false };
       },
       async push({ stream, data, key }: { stream: string; data: Added["data"]; key: string }) {
-        if (network.isOffline) throw new Error("no connection");
+        if (backend.isOffline) throw new Error("no connection");
         if (data.sku === "grinder") return { rejected: "grinders are sold out" };
         events.push({ id: key, cursor: events.length + 1, type: "Added", subject: stream, data, commandKey: key });
       },
@@ -109,7 +109,7 @@ async function startShop(page: Page, dashboard: string | undefined, local: boole
     const queries = Object.fromEntries(names.map((view) => [view, db.live({ view })]));
     for (const query of Object.values(queries)) query.subscribe(() => {});
     inspect(db, { dashboard });
-    return { db, network, queries };
+    return { db, backend, queries };
   };
   return page.evaluateHandle(start, { dashboard, local, names: VIEWS });
 }
@@ -254,8 +254,8 @@ test("waiting commands are shown and withdrawn, and a rejection takes its rows b
   const connection = dashboard.locator("#page-connection");
   await expect(connection).toHaveText("Connected");
 
-  await shop.evaluate(({ db, network }) => {
-    network.isOffline = true;
+  await shop.evaluate(({ db, backend }) => {
+    backend.isOffline = true;
     for (const sku of ["grinder", "honey", "tea"]) db.send("Add", `cart-${sku}`, { sku, count: 2 }).catch(() => {});
   });
   await expect(connection).toHaveText(/^Offline for \d+ s, and 3 commands wait$/);
@@ -273,7 +273,7 @@ test("waiting commands are shown and withdrawn, and a rejection takes its rows b
   await honey.getByRole("button", { name: "Withdraw" }).click();
   await expect(connection).toContainText("2 commands wait");
 
-  await shop.evaluate(({ network }) => Object.assign(network, { isOffline: false }));
+  await shop.evaluate(({ backend }) => Object.assign(backend, { isOffline: false }));
   await expect(connection).toHaveText("Connected");
   await expect(commands).toHaveText([/Add for cart-grinder was rejectedgrinders are sold out/]);
   await commands.getByRole("button", { name: "Dismiss" }).click();

@@ -203,7 +203,9 @@ async function bundleHosts() {
   };
   writeFileSync(join(folder, "script.js"), `export const script = ${JSON.stringify(await bundle("worker.js", "iife"))};\n`);
   await bundle("beside.js", "es");
-  await bundle("page-side.js", "es");
+  // Vite keeps the whitespace of a library, and a page may get this file as it is.
+  const pageSide = await esbuild.transform(await bundle("page-side.js", "es"), { minify: true, target: "es2022" });
+  writeFileSync(join(folder, "page-side.js"), pageSide.code);
   copyFileSync(join(modules, PARSER, "LICENSE"), join(folder, `LICENSE-${PARSER}`));
   // Only the bundles can import the parser.
   for (const file of ["host/host.js", "host/following-mode.js", "engine/sse-reader.js"]) rmSync(join(folder, file));

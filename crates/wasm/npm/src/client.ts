@@ -218,8 +218,9 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Removes the last `send` or `add` of any tab. Resolves to false if there is none. Throws `not-local` and `storage-
-   * failed`.
+   * Removes the last `send` or `add` of any tab. Resolves to false if there is none.
+   *
+   * Throws `not-local` and `storage-failed`.
    */
   undo(): Promise<boolean> {
     return this.#link.run((loaded) => loaded.step("undo"));

@@ -94,7 +94,8 @@ test("`follow` names a wrong option or member of a backend", async (context) => 
     ["pollMs", () => db.follow(NODE, { pollMs: 100 })],
     ["token", () => db.follow(NODE, { token: Promise.resolve("a token") })],
     ["start", () => db.follow(NODE, { start: "last" })],
-    ["lisen", () => db.follow({ name: "bank", pull, lisen() {} })],
+    ["pollMS", () => db.follow({ name: "bank", pull, pollMS: 100 })],
+    ["listen", () => db.follow({ name: "bank", pull, listen: "/changes" })],
     ["poll", () => db.follow({ name: "bank", pull }, { poll: 100 })],
   ]);
 
@@ -126,17 +127,37 @@ test("the other entry points and the hooks name what is wrong", async (context) 
   ]);
 });
 
-test("an undefined option is left out, and a backend's class may have members of its own", async (context) => {
-  class Bank {
-    name = "bank";
-    events = [{ ...added, id: "1", cursor: "1" }];
+test("an undefined option is left out, and a backend may have members of its own", async (context) => {
+  const backend = {
+    name: "bank",
+    events: [{ ...added, id: "1", cursor: "1" }],
     pull(after) {
       return { events: after ? [] : this.events, hasMore: false };
-    }
-  }
+    },
+  };
   const db = await open(context, { keep: undefined, app: undefined });
 
-  await db.follow(new Bank(), { signal: undefined, token: undefined });
+  await db.follow(backend, { signal: undefined, token: undefined });
 
-  assert.deepEqual(await db.query({ ...query, where: undefined, limit: null }), [{ subject: "a", n: 1 }]);
+  assert.deepEqual(await db.query({ ...query, where: undefined }), [{ subject: "a", n: 1 }]);
+});
+
+test("a limit of `Infinity` is none", async (context) => {
+  const db = await open(context);
+  await db.add(added);
+  const limit = Infinity;
+  const live = db.live({ ...query, limit });
+
+  const lists = [
+    await db.query({ ...query, limit }),
+    live.rows,
+    (await db.history("sums", "a", { limit })).changes,
+    await db.events("a", { limit }),
+  ];
+
+  assert.deepEqual(
+    lists.map(({ length }) => length),
+    [1, 1, 1, 1],
+  );
+  assert.deepEqual(await db.why("sums", "a", "n", { limit }), await db.why("sums", "a", "n"));
 });

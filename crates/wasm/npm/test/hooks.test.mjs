@@ -1,5 +1,7 @@
 // The hooks in components that are hidden, or whose queries change at every rendering.
 
+// biome-ignore-all lint/correctness/noComponentHookFactories: each test has components of its own, and renders them once
+
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -130,25 +132,22 @@ test("a query with other rows at every rendering throws", async (context) => {
 test("a query that the user changes many times is loading each time, and never unstable", async (context) => {
   const db = await open(context);
   let [result, setOffset] = [];
-  let loads = 0;
+  const loading = new Set();
   const errors = render(context, function Slider() {
     const [offset, set] = useState(0);
     setOffset = set;
     result = useLiveQuery(db, sql`SELECT n + ${offset} AS n FROM sums`);
-    const { isLoading } = result;
-    useEffect(() => {
-      if (isLoading) loads += 1;
-    }, [isLoading]);
+    if (result.isLoading) loading.add(offset);
   });
   await until(() => result?.isCurrent);
-  loads = 0;
+  loading.clear();
 
   for (let offset = 1; offset <= 60; offset += 1) {
     setOffset(offset);
     await until(() => result.rows[0].n === 1 + offset);
   }
 
-  assert.deepEqual([errors, loads], [[], 60]);
+  assert.deepEqual([errors, loading.size], [[], 60]);
 });
 
 test("each hook refuses a client that was not awaited", () => {
@@ -163,6 +162,7 @@ test("a list in Vue's `KeepAlive` keeps its rows, also when its parent passes an
   const List = {
     props: ["query"],
     setup(props) {
+      // biome-ignore lint/correctness/useHookAtTopLevel: the rule is for React
       const result = vue.useLiveQuery(db, () => props.query);
       return () => void results.push(result.value);
     },

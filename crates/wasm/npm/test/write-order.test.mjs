@@ -110,8 +110,8 @@ for (const [when, rows] of [
   [", also while the engine loads", []],
 ]) {
   test(`a decider sees a long list before a command is posted${when}`, async (context) => {
-    const Name = (count) => (count > 0 ? { rejected: "it has a name" } : []);
-    const deciders = [{ source: "/tasks", initial: () => 0, evolve: (count) => count + 1, decide: { Name } }];
+    const name = (count) => (count > 0 ? { rejected: "it has a name" } : []);
+    const deciders = [{ source: "/tasks", initial: () => 0, evolve: (count) => count + 1, decide: { Name: name } }];
     const db = await open(context, { deciders, rows });
 
     const [adding, sending] = [db.add(LIST), db.send("Name", "t-2000", {}, { post: assert.fail })];

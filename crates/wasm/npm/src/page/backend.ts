@@ -129,8 +129,10 @@ export class FollowedBackend {
 
 function check(backend: AnyBackend, pollMs: number | undefined): void {
   const { name, pull, push, listen } = backend;
-  // An instance of a class has members of its own, and inherits the others.
-  requireOptions(backend.constructor === Object ? backend : { push, listen }, BACKEND_MEMBERS, "backend");
+  // A backend may have members of its own. But one that differs from ours only in case is a slip.
+  const known = Object.keys(BACKEND_MEMBERS).map((member) => member.toLowerCase());
+  const alike = Object.entries(backend).filter(([member]) => known.includes(member.toLowerCase()));
+  requireOptions({ ...Object.fromEntries(alike), push, listen }, BACKEND_MEMBERS, "backend");
   requireKind(name, "string", "name");
   requireKind(pull, "function", "pull");
   if (!name) throw coded("argument-invalid", "expected a `name` for the backend, found an empty one");

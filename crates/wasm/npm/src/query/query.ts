@@ -42,8 +42,8 @@ const QUERY_MEMBERS: OptionKinds<SelectQuery> = {
 /** Returns a copy of a query, or throws `argument-invalid`. Only `live` and the hooks wait for one that is missing. */
 export function requireQuery<Query>(query: Query): Query {
   requireOptions(query ?? null, QUERY_MEMBERS, "query");
-  const { view, sql, dates } = query as SelectQuery;
+  const { view, sql, limit, dates } = query as SelectQuery;
   if (sql === undefined) requireKind(view, "string", "view");
   for (const column of dates ?? []) requireKind(column, "string", "dates");
-  return takeValue(query, "query");
+  return takeValue(limit === Infinity ? { ...query, limit: undefined } : query, "query");
 }
