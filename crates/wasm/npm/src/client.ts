@@ -149,8 +149,9 @@ export class Everview<Types extends AppTypes = any> {
     return shareValue(this.#client.state.keeping.storage);
   }
 
-  /** True if it was opened with `local`. */
-  get isLocal(): boolean {
+  /** For `useConnection`. */
+  // biome-ignore lint/correctness/noUnusedPrivateClassMembers: it is private only to keep it out of the API
+  private get "~isLocal"(): boolean {
     return this.#client.options.local === true;
   }
 

@@ -17,7 +17,7 @@ import { type EventInput, newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 
 export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
-export type { FieldIssue } from "./messages/offline-state.js";
+export type { FieldIssue } from "./messages/field-issue.js";
 
 /** The maximum number of jobs that `work` lists for a reaction. */
 const MAX_WORK = 1_000;

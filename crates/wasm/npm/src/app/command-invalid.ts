@@ -1,6 +1,6 @@
 // The error for data that a command's schema refuses.
 
-import type { FieldIssue } from "../messages/offline-state.js";
+import type { FieldIssue } from "../messages/field-issue.js";
 
 /** Its own `field` and `reason` are those of the first issue. */
 export interface CommandInvalidError extends Error, FieldIssue {

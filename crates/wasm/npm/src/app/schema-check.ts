@@ -1,7 +1,7 @@
 // Judges by an application's `events` whether a later release has written an event.
 
+import type { FieldIssue } from "../messages/field-issue.js";
 import type { EventCheck } from "../messages/news.js";
-import type { FieldIssue } from "../messages/offline-state.js";
 import { parseExact } from "./exact-json.js";
 import { checker } from "./schema.js";
 

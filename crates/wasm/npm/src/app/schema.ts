@@ -1,6 +1,6 @@
 // Checks the data of commands and events by their Standard Schemas. The server runs this file too.
 
-import type { FieldIssue } from "../messages/offline-state.js";
+import type { FieldIssue } from "../messages/field-issue.js";
 import { exactJson, parseExact } from "./exact-json.js";
 
 /** The output of a schema, or its issues. `field` and `problem` are the first, which the error's message names. */

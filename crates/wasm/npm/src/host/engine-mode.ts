@@ -12,10 +12,10 @@ import type { InputForm, OpenInput } from "../messages/input.js";
 import type { News } from "../messages/news.js";
 import type { OfflineState, Submitted } from "../messages/offline-state.js";
 import type { CallNeeds } from "./call-needs.js";
+import type { Wait } from "./call-waits.js";
 import type { QueryAnswers } from "./query-answers.js";
 import type { QueryPacer } from "./query-pacer.js";
 import type { ReadQueue } from "./read-queue.js";
-import type { Wait } from "./waits.js";
 
 export interface EngineMode extends Partial<ServerLink> {
   /** The engine that queries read now. */

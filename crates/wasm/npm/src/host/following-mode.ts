@@ -19,9 +19,9 @@ import type { PageChange } from "../messages/calls.js";
 import type { InputForm, OpenInput } from "../messages/input.js";
 import type { OfflineState, Submitted } from "../messages/offline-state.js";
 import type { CallNeeds } from "./call-needs.js";
+import type { Wait } from "./call-waits.js";
 import type { EngineMode, ModeContext, ModeStatus, ServerLink, StandIn } from "./engine-mode.js";
 import { addRefused, PlainMode } from "./plain-mode.js";
-import type { Wait } from "./waits.js";
 
 export interface FollowedServer extends Pick<ConnectionOptions, "token" | "start"> {
   /** A list has only Everview nodes. */

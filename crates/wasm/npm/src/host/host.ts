@@ -28,6 +28,7 @@ import type { Added, News, TokenAnswer } from "../messages/news.js";
 import type { Submitted } from "../messages/offline-state.js";
 import type { Asked, Table } from "../messages/table.js";
 import { CALL_NEEDS, type CallNeeds } from "./call-needs.js";
+import { CallWaits } from "./call-waits.js";
 import { type EngineMode, type ModeContext, type ModeStatus, type UndoHistory, WITHOUT_SERVER } from "./engine-mode.js";
 import { FollowingMode } from "./following-mode.js";
 import { LocalMode } from "./local-mode.js";
@@ -36,7 +37,6 @@ import { QueryAnswers } from "./query-answers.js";
 import { QueryPacer } from "./query-pacer.js";
 import { ReadQueue } from "./read-queue.js";
 import { TokenRequests } from "./token-requests.js";
-import { Waits } from "./waits.js";
 
 /** The time for which the expected events of a posted command still show once its own should be here. */
 const DUE_MS = 3_000;
@@ -48,7 +48,7 @@ export class Host implements HostCalls {
   holdsAnswers = false;
   #context: ModeContext;
   #mode: EngineMode;
-  #waits = new Waits();
+  #waits = new CallWaits();
   #tokens: TokenRequests;
   /** The inputs that go on, by their numbers. */
   #inputs = new Map<number, OpenInput>();

@@ -8,8 +8,8 @@ import type { InputForm, OpenInput } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { OfflineState, Submitted } from "../messages/offline-state.js";
 import type { CallNeeds } from "./call-needs.js";
+import type { Wait } from "./call-waits.js";
 import { type EngineMode, type ModeContext, type ModeStatus, type UndoHistory, WITHOUT_SERVER } from "./engine-mode.js";
-import type { Wait } from "./waits.js";
 
 export class LocalMode implements EngineMode {
   readonly engine: HostedEngine;

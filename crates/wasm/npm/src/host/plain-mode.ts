@@ -8,8 +8,8 @@ import type { Command, Outcome } from "../exports.js";
 import type { InputForm, OpenInput } from "../messages/input.js";
 import type { OfflineState, Submitted } from "../messages/offline-state.js";
 import type { CallNeeds } from "./call-needs.js";
+import type { Wait } from "./call-waits.js";
 import { type ModeContext, type ModeStatus, type StandIn, WITHOUT_SERVER } from "./engine-mode.js";
-import type { Wait } from "./waits.js";
 
 /** A part of an input with so many bytes comes from a load, and a smaller one is live. */
 const LOAD_PART_BYTES = 8_192;

@@ -1,4 +1,5 @@
 import type { Command } from "../exports.js";
+import type { FieldIssue } from "./field-issue.js";
 
 /** A command as the application has sent it. */
 export interface Submitted {
@@ -68,12 +69,4 @@ export interface OfflineState extends Partial<UndoState> {
   unsent: number;
   /** The number of times that the cached rows were deleted. Those of live queries have to be written again then. */
   removals: number;
-}
-
-/** A problem that a schema has found. */
-export interface FieldIssue {
-  /** A path such as `lines.0.sku`; empty for the data as a whole. */
-  readonly field: string;
-  /** The message of the schema. */
-  readonly reason: string;
 }

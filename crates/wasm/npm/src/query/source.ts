@@ -8,7 +8,6 @@ import type { OptionalQuery } from "../messages/table.js";
 
 export interface Source {
   readonly connection: Connection | undefined;
-  readonly isLocal?: boolean;
   readonly pending?: readonly unknown[];
   readonly position?: number;
   subscribe(listener: () => void): () => void;
@@ -47,7 +46,7 @@ const states = new WeakMap<Source, ConnectionState>();
 
 /** Returns the same object until something has changed. */
 export function connectionOf(source: Source): ConnectionState {
-  const unconnected = source.isLocal ? "live" : "connecting";
+  const unconnected = Object(source)["~isLocal"] ? "live" : "connecting";
   const { status = unconnected, problem, node, progress, past, outdated } = source.connection ?? {};
   const before = states.get(source) ?? CONNECTING;
   const isFirst = before.status === "connecting" && status === "reconnecting" && problem === undefined;

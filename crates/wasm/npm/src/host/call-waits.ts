@@ -7,7 +7,7 @@ export interface Wait {
   login: Promise<string | undefined>;
 }
 
-export class Waits {
+export class CallWaits {
   #controllers = new Map<number, AbortController>();
   #logins = new Map<number, (login: string | undefined) => void>();
 
