@@ -23,7 +23,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
  * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and `argument-invalid`, or the
  * code of the server's response if it refuses.
  */
-export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
+export async function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(absoluteUrl);
   requireOptions(options ?? undefined, CONNECT_OPTIONS);
   return follow(new Engine(), addresses, options ?? {});

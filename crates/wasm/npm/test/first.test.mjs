@@ -222,6 +222,8 @@ describe("first rows", { concurrency: 4, timeout: 120_000 }, () => {
     await until(() => page.evaluate(async () => globalThis.issues?.isCurrent && (await globalThis.keptRows()) === 2));
     assert.deepEqual(await seen("states"), ["loading", "a,b current"]);
 
+    // An open page might cache the new row before it is left.
+    await page.goto("about:blank");
     await save("c", 3);
     [arrival, loaded] = [
       new Promise((resolve) => {
@@ -229,7 +231,7 @@ describe("first rows", { concurrency: 4, timeout: 120_000 }, () => {
       }),
       [],
     ];
-    await page.reload({ waitUntil: "commit" });
+    await page.goto(site, { waitUntil: "commit" });
     await until(async () => (await seen("totals")).at(-1) === "3 current");
     assert.deepEqual(await seen("states"), ["a,b stale"]);
     assert.ok(loaded.reduce((sum, size) => sum + size) < 20_000, `${loaded}`);
