@@ -56,6 +56,8 @@ pub struct LocalLog {
     batch: Batch,
     /// Reads the lines of records.
     reader: Reader,
+    /// Reads each draft back, and is empty otherwise. Once it knows the layout of the lines, that takes little time.
+    proof: Engine,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -100,6 +102,7 @@ impl LocalLog {
             edition: 0,
             batch: Batch::default(),
             reader: reader.for_plain_lines(),
+            proof: Engine::default(),
         })
     }
 

@@ -14,6 +14,9 @@ use crate::client::Predictions;
 /// The number of streams that the message of [`DraftError::Diverged`] names.
 const MAX_NAMED_STREAMS: usize = 10;
 
+/// The engine that reads drafts back is replaced after so many events, since a rewind leaves the names of their streams.
+const MAX_PROOF_EVENTS: u64 = 4_096;
+
 #[derive(Debug, Default)]
 pub(super) struct Batch {
     /// The ids of its records are this text and their index.
@@ -182,11 +185,16 @@ impl LocalLog {
         }
         let lines = event_lines(engine, after, engine.head());
         // A record stays for ever, so it must be readable. A decider's event may be too large for that.
-        let mut copy = Engine::default();
-        copy.receive(&mut self.reader.clone(), lines.as_bytes());
-        let count = u32::try_from(copy.head().get()).unwrap_or_default();
+        self.proof.receive(&mut self.reader.clone(), lines.as_bytes());
+        let count = u32::try_from(self.proof.head().get()).unwrap_or_default();
+        let refusals = self.proof.take_refusals(0);
+        if self.proof.intake().accepted < MAX_PROOF_EVENTS {
+            self.proof.rewind(Position::START);
+        } else {
+            self.proof = Engine::default();
+        }
         if after.get() + u64::from(count) != engine.head().get() {
-            let reason = copy.intake().refusals.first().map(|refused| refused.reason.to_string());
+            let reason = refusals.first().map(|refused| refused.reason.to_string());
             return Err(DraftError::Unstorable { reason: reason.unwrap_or_default() });
         }
         Ok(Some(self.draft(Change::Step(StepEvents { lines: &lines, count, release }))))

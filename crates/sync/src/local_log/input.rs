@@ -125,8 +125,8 @@ impl Input {
             for (own, merged) in file.stream_positions(stream).zip(log.stream_positions(stream)) {
                 let Some((own, merged)) = file.get(own).zip(log.get(merged)) else { continue };
                 is_only_rows &= merged.position <= after || merged.source == UNNAMED_INPUT;
-                // Without a shared event, a file may be the next part of a feed. But a decider saw its whole stream.
-                has_diverged |= !is_same(&own, &merged) || added == count && is_decided(&own);
+                // Without a shared event, a file may be the next part of a feed. But a device saw its whole stream.
+                has_diverged |= !is_same(&own, &merged) || added == count && is_from_device(&own);
             }
             // Rows depend on no earlier event, as when their file is added.
             if has_diverged && !is_only_rows {
@@ -157,6 +157,8 @@ fn is_same(own: &Event<'_>, merged: &Event<'_>) -> bool {
     own.source == merged.source && suffix.is_some_and(|it| it.is_empty() || it.starts_with('~'))
 }
 
-fn is_decided(event: &Event<'_>) -> bool {
+/// Returns true for the event of a command, and for an exported one that a program has added without a source.
+fn is_from_device(event: &Event<'_>) -> bool {
     event.id.starts_with("command/")
+        || event.source == "/" && event.record().get("specversion").is_some()
 }

@@ -322,3 +322,24 @@ fn an_overlong_record_is_not_held_and_later_refusals_keep_their_places() {
     assert_eq!(refusals.iter().map(|it| it.line).collect::<Vec<_>>(), [2, 3, 5]);
     assert_eq!((tab.numbers(), refusals[2].offset), (vec![1, 2], before.len() as u64));
 }
+
+#[test]
+fn an_export_returns_to_its_device_unless_that_has_undone_it_and_gone_on() {
+    let [mut laptop, mut phone] = ["a", "b"].map(Tab::new);
+    let (mut at_home, mut away) = (Records::new(), Records::new());
+    for n in [1, 2] {
+        laptop.send(&mut at_home, "a", n);
+    }
+    phone.import(&mut away, &file(&laptop.export())).unwrap();
+    let export = file(&phone.export());
+    laptop.send(&mut at_home, "a", 3);
+    assert_eq!((laptop.import(&mut at_home, &export), at_home.len()), (Ok(()), 3));
+
+    laptop.undo(&mut at_home);
+    laptop.undo(&mut at_home);
+    laptop.send(&mut at_home, "a", 4);
+    assert_eq!(laptop.import(&mut at_home, &export), diverged(&["a"]));
+
+    laptop.undo(&mut at_home);
+    assert_eq!((laptop.import(&mut at_home, &export), laptop.numbers()), (Ok(()), vec![1, 2]));
+}

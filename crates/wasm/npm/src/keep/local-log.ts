@@ -115,7 +115,8 @@ export class LocalLog {
     const remove = () => this.#remove(entry);
     this.#waiting.add(entry);
     signal.addEventListener("abort", remove);
-    this.#changed();
+    // In memory its rows follow at once, and news without them would only delay them.
+    if (this.#isStored) this.#changed();
     const draft: Draft<Outcome> = (steps) => {
       if (!this.#waiting.has(entry)) throw withdrawnError();
       entry.isDecided = true;

@@ -30,6 +30,13 @@ test("an export is refused with the streams that both devices have changed, and 
   assert.deepEqual(await sums(laptop), [113, 110, 10]);
 });
 
+test("a stream that two devices have each begun with `add` has diverged", async (context) => {
+  const [laptop, phone] = [await open(context), await open(context)];
+  for (const db of [phone, laptop]) await db.add({ type: "Added", subject: "a", data: { n: 1 } });
+
+  await assert.rejects(laptop.add(await phone.export()), { code: "streams-diverged", streams: ["a"] });
+});
+
 test("two devices exchange the equal rows of their files", async (context) => {
   const devices = [await open(context), await open(context)];
   for (const db of devices)
