@@ -187,3 +187,29 @@ test("commands move from localStorage to IndexedDB, and outlive the loss of the 
   await expectAll("Live 0", "A1 1;A2 1;");
   expect(office.pushed).toEqual(["A1", "A2"]);
 });
+
+test("each transaction commits at once, so that it does not wait for a tab that freezes", async () => {
+  const [first] = tabs;
+  office.isDown = true;
+  await first.evaluate(`{
+    const { transaction } = IDBDatabase.prototype;
+    const { commit } = IDBTransaction.prototype;
+    globalThis.committed = new Map();
+    IDBDatabase.prototype.transaction = function (...values) {
+      const begun = transaction.apply(this, values);
+      committed.set(begun, false);
+      return begun;
+    };
+    IDBTransaction.prototype.commit = function () {
+      committed.set(this, true);
+      commit.call(this);
+    };
+  }`);
+
+  await click(first, "A1");
+
+  await expect(first.locator("#kept")).toHaveText("1");
+  expect(await first.evaluate("[...new Set(committed.values())]")).toEqual([true]);
+  office.isDown = false;
+  await expectAll("Live 0", "A1 1;");
+});

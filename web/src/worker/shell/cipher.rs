@@ -6,8 +6,8 @@ use js_sys::{Array, Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
-    AesGcmParams, AesKeyGenParams, Crypto, CryptoKey, IdbDatabase, IdbRequest, IdbTransactionMode,
-    WorkerGlobalScope,
+    AesGcmParams, AesKeyGenParams, Crypto, CryptoKey, IdbDatabase, IdbObjectStore, IdbRequest,
+    IdbTransactionMode, WorkerGlobalScope,
 };
 
 use super::record_store::RecordStoreError;
@@ -80,12 +80,8 @@ pub(super) fn random<const N: usize>() -> Result<[u8; N], JsValue> {
 }
 
 async fn key_in(database: &IdbDatabase) -> Result<JsValue, JsValue> {
-    let store = || {
-        database
-            .transaction_with_str_and_mode(STORE, IdbTransactionMode::Readwrite)?
-            .object_store(STORE)
-    };
-    let known = result(&store()?.get(&NAME.into())?).await?;
+    let read = |store: &IdbObjectStore| store.get(&NAME.into());
+    let known = transact(database, read).await?;
     if !known.is_undefined() {
         return Ok(known);
     }
@@ -94,9 +90,22 @@ async fn key_in(database: &IdbDatabase) -> Result<JsValue, JsValue> {
     let new =
         JsFuture::from(crypto()?.subtle().generate_key_with_object(&kind, false, &uses)?).await?;
     // Adding fails if there is a key, so windows that start together end with the same one.
-    let added = result(&store()?.add_with_key(&new, &NAME.into())?).await;
-    let key = result(&store()?.get(&NAME.into())?).await?;
+    let added = transact(database, |store| store.add_with_key(&new, &NAME.into())).await;
+    let key = transact(database, read).await?;
     if key.is_undefined() { Err(added.err().unwrap_or(key)) } else { Ok(key) }
+}
+
+/// Makes one request, and commits at once. Otherwise a window that freezes before its result would block all others.
+async fn transact(
+    database: &IdbDatabase,
+    make: impl FnOnce(&IdbObjectStore) -> Result<IdbRequest, JsValue>,
+) -> Result<JsValue, JsValue> {
+    let transaction =
+        database.transaction_with_str_and_mode(STORE, IdbTransactionMode::Readwrite)?;
+    let request = make(&transaction.object_store(STORE)?)?;
+    #[expect(deprecated, reason = "only web-sys says so: `commit` is part of IndexedDB 3")]
+    transaction.commit()?;
+    result(&request).await
 }
 
 async fn result(request: &IdbRequest) -> Result<JsValue, JsValue> {

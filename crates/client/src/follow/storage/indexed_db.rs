@@ -34,6 +34,12 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn result(this: &Request) -> JsValue;
 
+    #[wasm_bindgen(method, getter)]
+    fn error(this: &Request) -> JsValue;
+
+    #[wasm_bindgen(method, getter, js_name = readyState)]
+    fn ready_state(this: &Request) -> String;
+
     #[wasm_bindgen(method, js_name = createObjectStore)]
     fn create_object_store(this: &Database, name: &str);
 
@@ -50,6 +56,9 @@ extern "C" {
 
     #[wasm_bindgen(method, js_name = objectStore)]
     fn object_store(this: &Transaction, name: &str) -> ObjectStore;
+
+    #[wasm_bindgen(method, catch)]
+    fn commit(this: &Transaction) -> Result<(), JsValue>;
 
     #[wasm_bindgen(method, catch)]
     fn put(this: &ObjectStore, value: &str, key: &str) -> Result<(), JsValue>;
@@ -78,13 +87,25 @@ pub(super) async fn write_and_read(changes: &RecordChanges) -> Result<Records, J
     for (name, text) in changes {
         text.as_ref().map_or_else(|| store.delete(name), |text| store.put(text, name))?;
     }
-    let requests = [store.get_all_keys()?, store.get_all()?];
+    let names = store.get_all_keys()?;
+    let texts = store.get_all()?;
+    // Otherwise it would end only after this tab has handled its results, and a frozen tab would block all others.
+    transaction.commit()?;
     end_of(&transaction, ["oncomplete", "onabort"], None).await?;
-    let [names, texts] = requests.map(|request| request.result().unchecked_into::<Array>());
+    let names = values_of(&names).await?;
+    let texts = values_of(&texts).await?;
     let record = |(name, text): (JsValue, JsValue)| {
         Some((name.as_string()?, text.as_string().unwrap_or_default()))
     };
     Ok(names.iter().zip(texts.iter()).filter_map(record).collect())
+}
+
+/// Returns the result of a request whose transaction has ended. Long values may still be on their way then.
+async fn values_of(request: &Request) -> Result<Array, JsValue> {
+    if request.ready_state() != "done" {
+        end_of(request, ["onsuccess", "onerror"], None).await?;
+    }
+    request.result().dyn_into().ok().ok_or_else(|| request.error())
 }
 
 async fn open_database() -> Result<Database, JsValue> {
