@@ -29,10 +29,10 @@ const rename = (db, title, options) =>
 const titlesOf = async (db) => (await db.events("t-0")).map(({ data }) => data.title);
 
 /** Returns a stream with one event, which goes on until `end` is called. */
-function openStream() {
+function openStream(subject) {
   let end;
   const start = (controller) => {
-    controller.enqueue(Buffer.from(lineOf(named("streamed"))));
+    controller.enqueue(Buffer.from(lineOf(named("streamed", subject))));
     end = () => controller.close();
   };
   return [new ReadableStream({ start }), end];
@@ -45,7 +45,7 @@ for (const [place, worker] of [
   describe(`a local log ${place}`, () => {
     test("takes each kind of write after a long list and a stream", async (context) => {
       const db = await open(context, { local: true, worker: worker() });
-      const [stream, end] = openStream();
+      const [stream, end] = openStream("other");
 
       const writes = [db.add(LIST), rename(db, "first"), db.add(stream), rename(db, "undone"), db.undo()];
       writes.push(db.add(named("redone")), db.undo(), db.redo());
@@ -55,9 +55,10 @@ for (const [place, worker] of [
       end();
       await Promise.all(writes);
 
-      assert.deepEqual(await titlesOf(db), ["imported", "first", "streamed", "redone", "last"]);
       const lines = (await new Response(await exported).text()).trim().split("\n");
-      assert.deepEqual([lines.length, JSON.parse(lines.at(-1)).data.title], [LIST.length + 3, "redone"]);
+      const titles = lines.slice(LIST.length - 1).map((line) => JSON.parse(line).data.title);
+      assert.deepEqual(titles, ["imported", "first", "streamed", "redone"]);
+      assert.deepEqual(await titlesOf(db), ["imported", "first", "redone", "last"]);
     });
 
     test("decides each command under the views of its turn", async (context) => {
