@@ -115,7 +115,7 @@ impl Engine {
         rows.retain(|row| !row.is_missing);
         let (patterns, mut present): (Vec<_>, Vec<_>) =
             rows.into_iter().partition(|row| row.key.contains(&None));
-        present.extend(matching_rows(&patterns, table, &mut search));
+        present.extend(matching_rows(&patterns, table, &search));
         let values = |row: StaleRow| row.cells.iter().flatten().map(Value::canonical).collect();
         let rows: BTreeSet<Row> = present.into_iter().map(values).collect();
         let rows: Arc<[Row]> = rows.into_iter().collect();
