@@ -61,7 +61,7 @@ pub struct Reader {
 enum InputOrder {
     #[default]
     File,
-    /// That of the file, which is a guess if the times contradict it.
+    /// That of the file, which is in doubt if the times contradict it.
     Checked,
     Time,
 }
@@ -84,6 +84,8 @@ struct Added {
     refusals: Vec<RefusedRecord>,
     #[serde(skip_serializing_if = "Option::is_none")]
     guess: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disorder: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -140,7 +142,7 @@ pub fn set_id_prefix(reader: &mut Reader, prefix: String) {
     reader.id_prefix = Some(prefix);
 }
 
-/// Lets a reader sort its input by time, or else report a guess if the times contradict its order.
+/// Lets a reader sort its input by time, or else report if the times contradict its order.
 ///
 /// @internal
 #[wasm_bindgen(js_name = orderInput)]
@@ -312,7 +314,6 @@ impl IntakeMark {
     ) -> Result<JsValue, JsValue> {
         let refusals = engine.take_refusals(self.listed);
         let guess = engine.take_guess().map(|notice| format!("{notice}: {CHOOSE_READING}"));
-        let guess = guess.or_else(|| doubt.map(|found| format!("{found}: {CHOOSE_ORDER}")));
         let now = engine.intake();
         let added = Added {
             accepted: now.accepted.saturating_sub(self.accepted),
@@ -320,6 +321,7 @@ impl IntakeMark {
             refused: now.refused.saturating_sub(self.refused),
             refusals: refusals.into_iter().map(RefusedRecord::from).collect(),
             guess,
+            disorder: doubt.map(|found| format!("{found}: {CHOOSE_ORDER}")),
         };
         out_untyped(&added, Vec::new())
     }

@@ -32,7 +32,8 @@ for (const local of [false, true]) {
         const db = await open(context);
         // Earlier inputs keep their order.
         await db.add(events(["paid", "placed"], "o-0"), { order: "file" });
-        await assert.rejects(db.add(input, options), AMBIGUOUS);
+        for (const skipRefused of [false, true])
+          await assert.rejects(db.add(input, { ...options, skipRefused }), AMBIGUOUS);
         await assert.rejects(db.add(input, { ...options, order: "newest" }), { code: "argument-invalid" });
         assert.deepEqual(await statuses(db), ["placed"]);
 

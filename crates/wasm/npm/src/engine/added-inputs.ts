@@ -14,6 +14,8 @@ interface OpenInput {
   reader: InputReader;
   /** The position before its first event. */
   start: number;
+  /** True if its events stay whatever happens: those of a stream with `skipRefused`, between which others may lie. */
+  isFinal: boolean;
   /** The messages that wait for its end, since a rewind would remove their events too. */
   messages: [InputPart, InputForm][];
 }
@@ -33,17 +35,20 @@ export class AddedInputs {
 
   /** Reads a part of an input that goes on. If this throws, call `drop`. */
   read(part: InputPart, form: InputForm): void {
-    const { reader } = this.#begin(form);
+    const input = this.#begin(form);
+    const { reader } = input;
+    input.isFinal = reader.skipsRefused;
     // A stream may never end, so the first refusal ends the input.
     if (!reader.read(part) && !reader.skipsRefused) this.readLast("", form);
   }
 
   /** Reads the last part of an input, and returns the result for all of it. If this throws, nothing of it stays. */
   readLast(part: InputPart, form: InputForm): Added {
-    const { reader } = this.#begin(form);
+    const { reader, isFinal } = this.#begin(form);
     try {
       const added = reader.end([part]);
       reader.requireWhole(added);
+      if (!isFinal) reader.requireOrder(added);
       this.#close();
       return added;
     } catch (error) {
@@ -55,7 +60,7 @@ export class AddedInputs {
   /** Takes back the open input, unless its readable records are wanted in any case. */
   drop(): void {
     const input = this.#open;
-    if (input && !input.reader.skipsRefused && input.start < this.#engine.confirmed) {
+    if (input && !input.isFinal && input.start < this.#engine.confirmed) {
       this.#engine.rewind(input.start);
       this.rewinds += 1;
     }
@@ -83,6 +88,7 @@ export class AddedInputs {
     this.#open ??= {
       reader: new InputReader(this.#engine, form, "memory"),
       start: this.#engine.confirmed,
+      isFinal: false,
       messages: [],
     };
     return this.#open;

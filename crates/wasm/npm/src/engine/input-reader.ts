@@ -75,6 +75,11 @@ export class InputReader {
     throw coded("id-taken", `nothing was added, since ${cause}${record}`);
   }
 
+  /** Throws `input-ambiguous` if the times contradict the order. No record is at fault, so `skipRefused` does not help. */
+  requireOrder({ disorder }: Added): void {
+    if (disorder) throw coded("input-ambiguous", `nothing was added: ${disorder}`);
+  }
+
   /** Holds a part for `draft`. Throws as `requireWhole` does at the first unreadable record, since a stream may never end. */
   hold(part: InputPart): void {
     this.isFile ||= typeof part !== "string";
@@ -86,6 +91,7 @@ export class InputReader {
   draft(steps: LocalSteps): [record: string | undefined, added: Added] {
     const draft = steps.draftInput(this.#engine, this.#reader) as [string | undefined, Added];
     this.requireWhole(draft[1]);
+    this.requireOrder(draft[1]);
     return draft;
   }
 }

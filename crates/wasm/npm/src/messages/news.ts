@@ -63,6 +63,8 @@ export interface Added extends Pick<Intake, "accepted" | "duplicates" | "refused
   refusals: (Refusal & { code: "event-invalid" | "id-taken" })[];
   /** With `skipRefused`, what was guessed in place of throwing `input-ambiguous`. */
   guess?: string;
+  /** For a stream with `skipRefused`, whose events have stayed: how their times contradict their order. */
+  disorder?: string;
 }
 
 /** The parts of a page's application that another release has changed. A reload should bring that. */
