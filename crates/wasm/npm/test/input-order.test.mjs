@@ -43,6 +43,17 @@ for (const local of [false, true]) {
     }
   });
 
+  test(`so is a long list${local ? ", with a local log" : ""}`, async (context) => {
+    const db = await open(context);
+    const list = Array.from({ length: 2_001 }, (_, at) => ({
+      type: "paid",
+      subject: "o-1",
+      time: new Date(1e12 - at),
+    }));
+    await assert.rejects(db.add(list, { skipRefused: true }), AMBIGUOUS);
+    assert.equal(db.head, 0);
+  });
+
   test(`events of a log keep their order, but rows do not${local ? ", with a local log" : ""}`, async (context) => {
     const db = await open(context);
     const steps = ["placed", "shipped", "paid"];

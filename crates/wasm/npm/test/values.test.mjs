@@ -77,6 +77,10 @@ test("what JSON would drop or change is refused with its path, wherever it comes
     await assert.rejects(db.send("Put", "a", { at }), { code: "command-undecided", message: /list.0.n/ });
     await assert.rejects(db.resend("k", data), refusal("list.0.n"));
     await assert.rejects(Everview.open({ views: {}, upcasters: { A: { default: { n } } } }), refusal("A.default.n"));
+    await assert.rejects(
+      db.define({ views: { v: { key: "subject", on: { A: { when: n } } } } }),
+      refusal("v.on.A.when"),
+    );
     await assert.rejects(db.add(put("a", data)), refusal("data.list.0.n"));
     await assert.rejects(db.add([...good, put("a", data)]), refusal("event 2001.*data.list.0.n"));
     await assert.rejects(db.query({ view: "notes", where: n }), { code: "argument-invalid", message: /where/ });

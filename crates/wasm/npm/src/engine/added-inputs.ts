@@ -37,7 +37,8 @@ export class AddedInputs {
   read(part: InputPart, form: InputForm): void {
     const input = this.#begin(form);
     const { reader } = input;
-    input.isFinal = reader.skipsRefused;
+    // A long list of objects comes in parts too, but as text.
+    input.isFinal ||= reader.skipsRefused && typeof part !== "string";
     // A stream may never end, so the first refusal ends the input.
     if (!reader.read(part) && !reader.skipsRefused) this.readLast("", form);
   }

@@ -2,7 +2,7 @@
 
 import { copyOfBytes, takeValue } from "../app/take-value.js";
 import { coded, requireOptions } from "../border.js";
-import { type Definitions, definitionsOf } from "../definitions.js";
+import type { Definitions } from "../definitions.js";
 import { noteOpening } from "../keep/forget.js";
 import { CommandHandover } from "../keep/handover.js";
 import { type LiveQuery, waitingQuery } from "../live.js";
@@ -19,7 +19,7 @@ import { EngineLink } from "./engine-link.js";
 import { Following } from "./following.js";
 import type { Input } from "./loaded/input-sender.js";
 import type { AnyQuery } from "./loaded/reads.js";
-import { OPEN_OPTIONS, type OpenOptions, takeKeep } from "./options.js";
+import { OPEN_OPTIONS, type OpenOptions, takeDefinitions, takeKeep } from "./options.js";
 import { PageStore } from "./store.js";
 
 /** The timeout for an animation frame, which a hidden page never gets. */
@@ -48,8 +48,7 @@ export class ClientParts {
     if (app && "default" in app && !app.views)
       throw coded("argument-invalid", "expected an application for `app`, found a module: pass its `default` export");
     const keep = options.keep && takeKeep(options.keep);
-    const { views, upcasters } = app ?? options;
-    const definitions = definitionsOf(views, takeValue(upcasters, "upcasters"), app?.tables);
+    const definitions = takeDefinitions(app ?? options, app?.tables);
     const rendered = rows && initialRowsOf(rows);
     if (keep !== undefined) noteOpening(keep);
     this.options = { ...options, keep };

@@ -1,9 +1,10 @@
 // The options of the calls of an `Everview`.
 
+import { takeValue } from "../app/take-value.js";
 import type { App } from "../app.js";
 import { type OptionKinds, requireOptions } from "../border.js";
 import type { Token } from "../browser/login.js";
-import type { Upcasters, Views } from "../definitions.js";
+import { type Definitions, definitionsOf, isProjector, type Upcasters, type Views } from "../definitions.js";
 import type { Decider, Signal } from "../exports.js";
 import type { SentCommand } from "../messages/backend.js";
 import type { Keep } from "../messages/keep-option.js";
@@ -52,6 +53,17 @@ export const OPEN_OPTIONS: OptionKinds<OpenOptions> = {
   local: "boolean",
   rows: "array",
 };
+
+/** Returns the definitions of a program. Throws for a part that their text would lack, such as a function as a condition. */
+export function takeDefinitions(
+  { views, upcasters }: Pick<OpenOptions, "views" | "upcasters">,
+  tables?: object,
+): Definitions {
+  for (const [name, view] of typeof views === "object" ? Object.entries(views ?? {}) : []) {
+    if (!isProjector(view)) takeValue({ [name]: view });
+  }
+  return definitionsOf(views, takeValue(upcasters, "upcasters"), tables);
+}
 
 /** Returns a copy of the option `keep`, which is read for as long as a client lives. */
 export function takeKeep(keep: Keep): Keep {

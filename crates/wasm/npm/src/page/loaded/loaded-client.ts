@@ -1,13 +1,13 @@
 // The parts of an `Everview` that work only with its engine, and so load with it.
 
 import { AppUsage } from "../../app/outdated.js";
-import { takeValue } from "../../app/take-value.js";
 import { requireKnownNames } from "../../app/unknown-names.js";
 import { versionNotices } from "../../app/version-ambiguities.js";
 import { coded, requireKind, requireOptions } from "../../border.js";
-import { definitionsOf, type Upcasters, type Views } from "../../definitions.js";
+import type { Upcasters, Views } from "../../definitions.js";
 import { unsentCount } from "../../keep/unsent-count.js";
 import type { ClientParts } from "../client-parts.js";
+import { takeDefinitions } from "../options.js";
 import { Commands } from "./commands.js";
 import { planOf, withDerivedVersions } from "./engine-plan.js";
 import { InputSender } from "./input-sender.js";
@@ -66,8 +66,7 @@ export class LoadedClient {
 
   async define(given: { views: string | Views; upcasters?: Upcasters | undefined }): Promise<void> {
     requireOptions(given ?? null, { views: "string or object", upcasters: "object" }, "definitions");
-    const upcasters = takeValue(given.upcasters, "upcasters");
-    const { text, projectors } = withDerivedVersions(definitionsOf(given.views, upcasters), upcasters);
+    const { text, projectors } = withDerivedVersions(takeDefinitions(given), given.upcasters);
     if (text === undefined || projectors.length > 0) {
       throw coded(
         "argument-invalid",
