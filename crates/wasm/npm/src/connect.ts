@@ -1,6 +1,6 @@
 // `connect`: an engine that has a connection's members beside its own.
 
-import { type OptionKinds, requireOptions } from "./border.js";
+import { type OptionKinds, requireKind, requireOptions } from "./border.js";
 import { currentLogin } from "./browser/login.js";
 import { watchPage } from "./browser/page.js";
 import { Engine } from "./engine/bindings.js";
@@ -12,7 +12,8 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   token: "string or function",
   signal: "AbortSignal",
   watch: "function",
-  start: '"first" or "snapshot"',
+  // A wrong value rejects the promise.
+  start: "any",
 };
 
 /**
@@ -23,7 +24,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
  * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and `argument-invalid`, or the
  * code of the server's response if it refuses.
  */
-export async function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
+export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(absoluteUrl);
   requireOptions(options ?? undefined, CONNECT_OPTIONS);
   return follow(new Engine(), addresses, options ?? {});
@@ -42,6 +43,7 @@ async function follow(engine: Engine, addresses: string[], { views, ...options }
   const unwatchPage = watchPage((change) => connection.notePage(change));
   connection.watch(({ status }) => status === "closed" && unwatchPage());
   try {
+    if (options.start !== undefined) requireKind(options.start, '"first" or "snapshot"', "start");
     if (views !== undefined) engine.define(views);
     await connection.open({ ...options, addresses, hasViews: views !== undefined });
   } catch (error) {
