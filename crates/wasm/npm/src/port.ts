@@ -25,16 +25,32 @@ interface Message<News> {
   answers: Answer[];
 }
 
+/** An end whose other end is on the same thread. */
+interface NearPort extends Port {
+  /** Delivers the messages that are on their way now. */
+  flush(): void;
+}
+
 /** Returns two ends that are connected. Messages arrive soon, as between a worker and its page. */
-export function connected(): [Port, Port] {
-  const ends: [Port, Port] = [endTo(() => ends[1]), endTo(() => ends[0])];
+export function connected(): [NearPort, NearPort] {
+  const ends: [NearPort, NearPort] = [endTo(() => ends[1]), endTo(() => ends[0])];
   return ends;
 }
 
-function endTo(other: () => Port): Port {
+function endTo(other: () => Port): NearPort {
+  const queue: unknown[] = [];
+  const deliver = () => {
+    if (queue.length > 0) other().onmessage?.({ data: queue.shift() } as MessageEvent);
+  };
   return {
     onmessage: null,
-    postMessage: (data) => queueMicrotask(() => other().onmessage?.({ data } as MessageEvent)),
+    postMessage(data) {
+      queue.push(data);
+      queueMicrotask(deliver);
+    },
+    flush() {
+      while (queue.length > 0) deliver();
+    },
   };
 }
 

@@ -236,3 +236,15 @@ test("a long array is added as it was passed, or not at all if an event lacks it
   batch.length = 0;
   assert.equal((await adding).accepted, events.length);
 });
+
+test("a file is read as it was passed, without a copy of it", async (context) => {
+  const db = await open(context);
+  const file = linesOf(events);
+  const slice = context.mock.method(Uint8Array.prototype, "slice");
+
+  const adding = db.add(file);
+  file.fill(0);
+
+  assert.equal((await adding).accepted, events.length);
+  assert.ok(slice.mock.calls.every(({ result }) => result.length < file.length));
+});

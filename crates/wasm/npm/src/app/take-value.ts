@@ -19,9 +19,14 @@ export function takeValue<Value>(value: Value, name = "data"): Value {
 
 /** Returns a copy of a buffer or of any view of one, and undefined for other values. */
 export function copyOfBytes(value: unknown): Uint8Array | undefined {
-  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+  return viewOfBytes(value)?.slice();
+}
+
+/** Returns the same without a copy, for a reader that is done with them before the program goes on. */
+export function viewOfBytes(value: unknown): Uint8Array | undefined {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   // In jsdom, a buffer from `fetch` or a file is no instance of the global class.
-  return kindOf(value) === "ArrayBuffer" ? new Uint8Array(value as ArrayBuffer).slice() : undefined;
+  return kindOf(value) === "ArrayBuffer" ? new Uint8Array(value as ArrayBuffer) : undefined;
 }
 
 /** Unlike `instanceof`, this knows the objects of other frames too. */

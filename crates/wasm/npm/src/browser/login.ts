@@ -23,7 +23,8 @@ export function loginOf(token: unknown): string | undefined {
 
 /** Resolves to the login of the current token, or to undefined if the token is late or has no known form. */
 export function currentLogin(token: Token | undefined): Promise<string | undefined> {
-  const current = async () => loginOf(typeof token === "function" ? await token() : token);
+  if (typeof token !== "function") return Promise.resolve(loginOf(token));
+  const current = async () => loginOf(await token());
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, TOKEN_TIMEOUT_MS, undefined);
     void current()

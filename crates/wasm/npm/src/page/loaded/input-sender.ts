@@ -1,5 +1,6 @@
 // Passes the inputs of `add` to an engine one after the other.
 
+import { viewOfBytes } from "../../app/take-value.js";
 import { type OptionKinds, requireOptions } from "../../border.js";
 import { type Parts, partsOf } from "../../input.js";
 import type { AddOptions } from "../../messages/input.js";
@@ -34,13 +35,15 @@ export class InputSender {
   async add(input: Input, options?: AddOptions): Promise<Added> {
     const { client, writes } = this.#loaded;
     requireOptions(options, ADD_OPTIONS);
-    // The program may change its objects while they wait.
-    const parts = partsOf(input, options);
+    // The program may change its objects while they wait. A file that is read at once is spared the memory of a copy.
+    const bytes = client.options.local || writes.isHeld || this.#reading ? undefined : viewOfBytes(input);
+    const parts: Parts = bytes ? { first: bytes, form: options } : partsOf(input, options);
     // Each event of a feed is final when it arrives, and its end may never come. So only other inputs wait for it.
     const isFeed = !client.options.local && options?.skipRefused && input instanceof ReadableStream;
     const result = await writes.run(() => {
       const holds = !isFeed && (parts.rest ?? this.#reading);
       const added = this.#send(parts);
+      if (bytes) this.#loaded.flush?.();
       return holds ? writes.hold(added) : added;
     });
     client.state.queries.loaded();

@@ -21,6 +21,7 @@ import { WriteQueue } from "./write-queue.js";
 export class LoadedClient {
   readonly client: ClientParts;
   readonly call: Running["call"];
+  readonly flush: Running["flush"];
   readonly usage: AppUsage;
   readonly writes = new WriteQueue();
   readonly commands: Commands = new Commands(this);
@@ -32,6 +33,7 @@ export class LoadedClient {
   private constructor(client: ClientParts, engine: Running) {
     this.client = client;
     this.call = engine.call;
+    this.flush = engine.flush;
     this.usage = new AppUsage(Object.keys(client.options.app?.views ?? {}));
     this.#engine = engine;
   }

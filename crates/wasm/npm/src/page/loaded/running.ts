@@ -21,6 +21,8 @@ export interface EngineSources {
 /** A running engine. */
 export interface Running {
   call: Remote<HostCalls>;
+  /** Has the engine read the arguments of the calls so far. A worker needs none, since it gets copies at once. */
+  flush?(): void;
   /** Ends it. Calls that are not answered throw the error. */
   end(error: Error): void;
 }
@@ -36,7 +38,7 @@ export async function startEngine(sources: EngineSources, take: (news: News) => 
     await loadOnce(sources.compiled);
     const [port, other] = connected();
     const close = serve(other, (changed) => new Host(changed), queueMicrotask);
-    return running(port, take, close);
+    return { ...running(port, take, close), flush: port.flush };
   }
   const started = running(worker, take, () => worker.terminate());
   worker.onerror = ({ message }) => started.end(coded("worker-failed", `the worker of everview ended: ${message}`));
