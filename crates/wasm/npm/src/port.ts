@@ -142,7 +142,9 @@ export function remote<Target, News>(port: Port, take: (news: News) => void): [R
     });
   const end = (error: Error) => {
     ended ??= error;
-    waiting.forEach(({ reject }) => reject(error));
+    // The other side may have carried these calls out, or may still do so.
+    const { code = "closed", message } = error as Error & { code?: string };
+    waiting.forEach(({ reject }) => reject(Object.assign(coded(code, message), { isOutcomeUnknown: true })));
     waiting.clear();
   };
   return [ask, end];

@@ -29,6 +29,8 @@ export interface EngineMode extends Partial<ServerLink> {
   readonly rewrites: number;
   /** A sentence for each message of a server that was refused. */
   readonly refusals: readonly string[];
+  /** The reason why the present rows may be wrong. */
+  readonly doubt?: string | undefined;
   status(): ModeStatus;
   /** Returns the commands and the storage, if they have changed. */
   offlineNews(): OfflineState | undefined;
@@ -54,8 +56,6 @@ export interface EngineMode extends Partial<ServerLink> {
 export interface ServerLink {
   /** True until it is known what is at the other end. */
   readonly isOpening: boolean;
-  /** The reason why the present rows may be wrong. */
-  readonly doubt: string | undefined;
   /** Returns the problem, if a panic has made the engine unusable. */
   findPanic(): string | undefined;
   /** Loads the stored events of an engine that has started from cached tables. Returns false if it has them already. */

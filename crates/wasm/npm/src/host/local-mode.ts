@@ -36,8 +36,12 @@ export class LocalMode implements EngineMode {
     this.#context.past.beginLater();
   }
 
+  get doubt(): string | undefined {
+    return this.#log.damage;
+  }
+
   status(): ModeStatus {
-    return WITHOUT_SERVER;
+    return this.doubt ? { ...WITHOUT_SERVER, lacksLatest: true } : WITHOUT_SERVER;
   }
 
   offlineNews(): OfflineState | undefined {

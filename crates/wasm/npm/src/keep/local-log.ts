@@ -131,9 +131,14 @@ export class LocalLog {
     return outcome;
   }
 
+  /** Says which record cannot be read. The engine has the events of all others. */
+  get damage(): string | undefined {
+    return this.#replica.steps.damage;
+  }
+
   /** Resolves when the writes so far are stored or have failed. It is undefined if none waits. */
   sent(): Promise<void> | undefined {
-    return this.#writer.lastWrite;
+    return this.#writer.endBatch();
   }
 
   async withdraw(key: string): Promise<boolean> {

@@ -40,7 +40,7 @@ function defineClient(views) {
       const data = { cents, note };
       db.send("Deposit", "ann", data, { expect: { type: "Deposited", data }, onQueued }).catch(reject);
     });
-  globalThis.balance = async () => (await db.query({ view: "accounts" }))[0]?.cents ?? 0;
+  globalThis.balance = async () => (await db.page({ view: "accounts" })).rows[0]?.cents ?? 0;
 }
 await browser.addInitScript(defineClient, views);
 

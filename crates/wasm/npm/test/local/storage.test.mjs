@@ -51,6 +51,9 @@ for (const [state, harm] of Object.entries({ damaged: (path) => writeFileSync(pa
     for (const call of [() => add(db, 5), () => db.add({ type: "A" }), () => db.undo()])
       await assert.rejects(call, FAILED);
     assert.deepEqual([await numbersOf(db), db.canUndo, folder.files()], [[1, 3], false, files]);
+    const live = db.live({ view: "sums" });
+    await assert.rejects(sum(db), { code: "row-stale", message: /record 2/ });
+    assert.deepEqual([live.rows[0].n, live.isCurrent], [4, false]);
   });
 
   test(`a ${state} key is not replaced, with or without \`local\``, async (context) => {

@@ -52,6 +52,23 @@ test("commands that wait are stored together, each as a step that has seen the e
   assert.equal(await sum(await folder.open()), 99);
 });
 
+test("a query sees the writes that were called before it, and no later one", async (context) => {
+  for (const options of [{}, { keep: undefined }]) {
+    const db = await new Folder(context).open(options);
+    const calls = [add(db, 1), sum(db), add(db, 10), sum(db), add(db, 100)];
+    const [, first, , second] = await Promise.all(calls);
+    assert.deepEqual([first, second], [1, 11]);
+  }
+});
+
+test("a write that `close` interrupts says that its outcome is unknown, and a later one does not", async (context) => {
+  const db = await new Folder(context).open();
+  const sending = add(db, 1);
+  db.close();
+  await assert.rejects(sending, { code: "closed", isOutcomeUnknown: true });
+  await assert.rejects(add(db, 1), (error) => error.code === "closed" && !error.isOutcomeUnknown);
+});
+
 test("a record that is too large for the storage fails alone", async (context) => {
   intercept(context, "link", async (link, draft) => {
     if ((await promises.stat(draft)).size > 10_000) throw failure("ENOSPC");

@@ -36,7 +36,7 @@ export class LogWriter {
   /** The reason for which the last write has failed. */
   problem: string | undefined;
   /** Resolves when the writes so far are stored or have failed. It is undefined if none waits. */
-  lastWrite: Promise<void> | undefined;
+  #lastWrite: Promise<void> | undefined;
   #replica: () => LogReplica;
   #later: LaterEvents;
   #changed: () => void;
@@ -69,11 +69,17 @@ export class LogWriter {
       this.#queue({ ...options, draft: drafted, reject });
     });
     const forget = () => {
-      if (this.lastWrite === settled) this.lastWrite = undefined;
+      if (this.#lastWrite === settled) this.#lastWrite = undefined;
     };
     const settled: Promise<void> = result.then(forget, forget);
-    this.lastWrite = settled;
+    this.#lastWrite = settled;
     return result;
+  }
+
+  /** Keeps later writes out of the present batch, so that a read sees only earlier ones. Returns the wait for these. */
+  endBatch(): Promise<void> | undefined {
+    this.#joinable = undefined;
+    return this.#lastWrite;
   }
 
   pullSoon(): void {
