@@ -5,6 +5,7 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
+import { ref } from "vue";
 
 import { until } from "./network.mjs";
 import { Engine, Everview, folder, init, inPackage, open, projection } from "./projection/setup.mjs";
@@ -58,6 +59,7 @@ const LOST = [
   /a/,
   Object.assign(new Error("a"), { code: 1 }),
   new Money(),
+  ref(1),
   { toJSON: () => new Set() },
 ];
 
@@ -236,12 +238,16 @@ test("`dates` refuses a time without an offset, which a condition reads as UTC",
   const query = { view: "tasks", dates: ["due"] };
   const db = await open(context, { views: { tasks } });
   const live = db.live(query);
-  for (const due of ["2026-03-01", "2026-03-01T00:30", "2026-03-01 00:30:00.5"]) {
+  for (const due of ["soon", "2026-03-01", "2026-03-01T00:30", "2026-03-01 00:30:00.5"]) {
     await db.add(put("a", { due }));
     const refusal = { code: "query-invalid", message: /offset.*`due`.*AT TIME ZONE/ };
     await assert.rejects(db.query(query), refusal);
     assert.throws(() => live.rows, refusal);
   }
+
+  await db.add(put("a", { due: "" }));
+  assert.equal(live.rows[0].due, null);
+  await assert.rejects(db.query({ ...query, dates: ["du"] }), { code: "query-invalid", message: /`du`/ });
 
   await db.add(put("a", { due: "2026-03-01T00:00:00-05:00" }));
   const [{ due }] = live.rows;

@@ -103,7 +103,8 @@ function contentOf(value: object): unknown {
   const prototype = Object.getPrototypeOf(value);
   const hasMethods = prototype && Object.getPrototypeOf(prototype) && Reflect.ownKeys(prototype).length > 1;
   const isHidden = Object.keys(value).length === 0 && (hasMethods || kind !== "Object");
-  if (isHidden || (kind !== "Object" && kind in globalThis))
+  // The fields of a ref of Vue are its bookkeeping.
+  if (isHidden || (kind !== "Object" && kind in globalThis) || "__v_isRef" in value)
     throw new LostValue(`the ${value.constructor?.name || kind}`);
   return value;
 }

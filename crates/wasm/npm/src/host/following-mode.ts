@@ -92,12 +92,12 @@ export class FollowingMode implements EngineMode, ServerLink {
     const opening = this.#connect(signal);
     const failure = await opening.then(
       () => undefined,
-      (error: unknown) => ({ error }),
+      (error: Error) => ({ error }),
     );
     if (!this.#hasEnded) {
       this.isOpening = false;
       if (failure) this.#context.reads.fail(failure.error);
-      this.#context.offline.loaded(failure !== undefined);
+      this.#context.offline.loaded(failure?.error);
       this.#headStart?.handOver();
       await this.#headStart?.ended;
     }

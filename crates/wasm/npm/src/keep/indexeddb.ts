@@ -179,6 +179,7 @@ function deleteOthers(records: IDBObjectStore, prefix: string, kept: string[]): 
 }
 
 export async function openDatabase(name: string, end: (error: Error) => void): Promise<RecordStore> {
+  if (!globalThis.indexedDB) throw new Error("there is no IndexedDB: in Node.js, pass `{ user, folder }` as `keep`");
   const database = new Database(name, end);
   const within = database.within.bind(database);
   const names = (prefix: string) => within("readonly", (records) => listNames(records, prefix));

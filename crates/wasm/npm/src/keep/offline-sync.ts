@@ -168,8 +168,11 @@ export class OfflineSync {
   }
 
   /** Notes that the first load has ended. If it has failed, stored commands wait for the next one. */
-  loaded(hasFailed: boolean): void {
-    if (!this.#destination && !(hasFailed && this.#storage)) this.outbox.expect(undefined, notFollowing());
+  loaded(failure: Error | undefined): void {
+    if (this.#destination || (failure && this.#storage)) return;
+    const unsent =
+      failure && coded("not-following", `the command was dropped, since \`follow\` has failed: ${failure.message}`);
+    this.outbox.expect(undefined, unsent ?? notFollowing());
   }
 
   /** Notes that the connection has changed. */

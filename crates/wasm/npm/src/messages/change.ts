@@ -81,8 +81,11 @@ export function edited<Row>(
 const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:[T ][\d:.]+)?$/i;
 
 /** Refuses a local time. A condition reads it as UTC, and a `Date` with that meaning shows another day in most zones. */
-function dateOf(text: string, column: string): Date {
-  if (!LOCAL_TIME.test(text)) return new Date(text);
+function dateOf(text: string, column: string): Date | null {
+  // That is the value of an empty field for a date.
+  if (text === "") return null;
+  const date = new Date(text);
+  if (!LOCAL_TIME.test(text) && !Number.isNaN(+date)) return date;
   const hint = `keep it as a text, or select \`${column} AT TIME ZONE zone\``;
   throw coded("query-invalid", `expected times with an offset for \`dates\`, found ${text} in \`${column}\`: ${hint}`);
 }
@@ -96,7 +99,11 @@ function rowMaker<Row>(columns: readonly string[], dates: ReadonlySet<string>): 
     blank ??= Object.fromEntries(columns.map((column) => [column, null]));
     const made: Record<string, unknown> = { ...(row.state ?? blank) };
     if (!row.state) for (let at = 0; at < row.length; at += 1) made[columns[at]] = row[at];
-    for (const name of dates) if (typeof made[name] === "string") made[name] = dateOf(made[name], name);
+    for (const name of dates) {
+      if (typeof made[name] === "string") made[name] = dateOf(made[name], name);
+      // The state of a reducer may lack a field.
+      else if (!row.state && !(name in made)) throw coded("query-invalid", `\`dates\` names no column: \`${name}\``);
+    }
     return made as Row;
   };
 }

@@ -1,7 +1,7 @@
 // The queries of a page.
 
 import { takeValue } from "../app/take-value.js";
-import { type OptionKinds, requireKind, requireOptions } from "../border.js";
+import { coded, type OptionKinds, requireKind, requireOptions } from "../border.js";
 import type { Cell } from "../exports.js";
 import type { Summary } from "../messages/change.js";
 import type { Condition } from "../messages/condition.js";
@@ -42,8 +42,10 @@ const QUERY_MEMBERS: OptionKinds<SelectQuery> = {
 /** Returns a copy of a query, or throws `argument-invalid`. Only `live` and the hooks wait for one that is missing. */
 export function requireQuery<Query>(query: Query): Query {
   requireOptions(query ?? null, QUERY_MEMBERS, "query");
-  const { view, sql, limit, dates } = query as SelectQuery;
+  const { view, sql, where, limit, dates } = query as SelectQuery;
   if (sql === undefined) requireKind(view, "string", "view");
+  if (where && typeof where === "object" && !("sql" in where))
+    throw coded("argument-invalid", "expected a text or the result of `sql` for `where`, found another object");
   for (const column of dates ?? []) requireKind(column, "string", "dates");
   return takeValue(limit === Infinity ? { ...query, limit: undefined } : query, "query");
 }

@@ -192,6 +192,12 @@ test("a command that is sent during the first load waits for it", async (context
   assert.equal(balance(), 3);
 });
 
+test("without `keep`, such a command says why it was dropped if the first load fails", async (context) => {
+  const { db, deposit } = await open(context);
+  const following = assert.rejects(db.follow({ name: "bank", pull: () => ({}), push() {} }), { code: "follow-failed" });
+  await Promise.all([following, assert.rejects(deposit(2), { code: "not-following", message: /dropped.*`events`/ })]);
+});
+
 test("a backend with only `pull` is polled, and takes no commands", async (context) => {
   const bank = new Bank();
   const { balance, deposit } = await follow(context, { name: "bank", pollMs: 20, pull: (after) => bank.pull(after) });
