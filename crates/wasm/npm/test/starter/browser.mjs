@@ -16,7 +16,10 @@ export async function openBrowser(context) {
   async function visit(url) {
     const device = await browser.newContext();
     device.setDefaultTimeout(60_000);
-    device.on("console", (message) => /warning|error/.test(message.type()) && warnings.push(message.text()));
+    device.on(
+      "console",
+      (message) => /warning|error/.test(message.type()) && warnings.push(`${message.text()} ${message.location().url}`),
+    );
     device.on("weberror", (failure) => warnings.push(failure.error().message));
     const page = await device.newPage();
     await page.goto(url);
