@@ -55,11 +55,13 @@ export class EncryptedStore {
   }
 
   /** Opens the store of a user. `end` is called if it is deleted or gets a newer format meanwhile. */
-  static async open(keep: Keep, end: (error: Error) => void = () => {}): Promise<EncryptedStore> {
+  static async open(keep: Keep, end: (error: Error) => void = () => {}, use?: "local log"): Promise<EncryptedStore> {
     const { user, folder } = placeOf(keep);
     if (!globalThis.crypto?.subtle) throw new Error("only pages from https or localhost can encrypt");
     const name = await nameOf(user);
     const store = new EncryptedStore(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
+    // The first rows of a page must not wait for this check. Only a key in a file is likely to change.
+    if (!folder && use !== "local log") return store;
     await store.#requireKey().catch((error) => {
       store.close();
       throw error;

@@ -132,6 +132,15 @@ test("the log of the default worker", async (context) => {
     assert.deepEqual(found, ["storage-failed", "the storage is full", [{ subject: "a", n: 101 }]]);
   });
 
+  await context.test("is not opened with another key", async () => {
+    const code = await page.evaluate(async () => {
+      const other = await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
+      await inDatabase((records) => records.put(other, "key"));
+      return (await openLog().catch((error) => error)).code;
+    });
+    assert.equal(code, "storage-failed");
+  });
+
   await context.test("keeps a damaged key", async () => {
     const found = await page.evaluate(async () => {
       await inDatabase((records) => records.put("damaged", "key"));

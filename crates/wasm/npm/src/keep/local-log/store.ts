@@ -52,7 +52,9 @@ const fail = (cause: Error) => Promise.reject(storageError(cause));
 
 export async function openLogStore(keep: Keep, listener: LogListener): Promise<LogStore> {
   const { user } = placeOf(keep);
-  const store = await EncryptedStore.open(keep, (error) => listener.ended(storageError(error))).catch(fail);
+  const store = await EncryptedStore.open(keep, (error) => listener.ended(storageError(error)), "local log").catch(
+    fail,
+  );
   const channel = new BroadcastChannel(`everview-${await nameOf(user)}-${LOG}`);
   channel.onmessage = listener.changed;
   const timer = setInterval(listener.changed, POLL_MS);
