@@ -37,7 +37,7 @@ pub const UNNAMED_INPUT: &str = "/input";
 /// Stands for the release of a step that was read from a file, which any release may have exported.
 const IMPORTED: u32 = 0;
 
-/// What the records of a local log amount to, besides the events in its engine.
+/// The state that the records of a local log give, besides the events in its engine.
 #[derive(Debug)]
 pub struct LocalLog {
     release: Option<u32>,

@@ -1,4 +1,4 @@
-//! What the package's `Connection` and its follower exchange. Programs have no access to it.
+//! The messages between the package's `Connection` and its follower. Programs have no access to it.
 
 use serde::Serialize;
 use tsify::Tsify;
@@ -12,7 +12,7 @@ use crate::client::{self, BackendCall, ClientError};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct FollowerStep {
-    /// What the connection has to do, in this order.
+    /// The tasks of the connection, in their order.
     pub outputs: Vec<FollowerOutput>,
     /// The state, if it differs from the last one that was returned.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -172,7 +172,7 @@ pub struct FollowerState {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub node: Option<String>,
-    /// What is wrong.
+    /// The cause of a failure or a wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub problem: Option<String>,
@@ -229,7 +229,7 @@ pub struct FollowerProgress {
     pub total: u64,
 }
 
-/// What there is to store of a server's log.
+/// The part of a server's log that is to be stored.
 ///
 /// @internal
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Tsify)]

@@ -45,7 +45,7 @@ pub(super) struct StepEvents<'a> {
 pub struct Damage {
     /// Its number.
     pub record: u32,
-    /// What is wrong with it.
+    /// The reason for which it cannot be read.
     pub cause: DamageCause,
 }
 

@@ -1,4 +1,4 @@
-//! What the values have in common that `=` treats as equal, such as 42 and '42', or two texts for one moment.
+//! The common form of values that `=` treats as equal, such as 42 and '42', or two texts for one moment.
 
 use super::{BOOL, Cell, DECIMAL, Dictionary, LARGE, small};
 use crate::value::number_of;

@@ -1,4 +1,4 @@
-// What a `Connection` follows, and what it needs from its owner.
+// The options of a `Connection`: its server, and the callbacks of its owner.
 
 import type { Token } from "../browser/login.js";
 import type { Command, LiveState, Outcome } from "../exports.js";

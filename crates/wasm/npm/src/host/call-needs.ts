@@ -1,4 +1,4 @@
-// What each call of the page needs of the engine. `EngineMode.prepare` provides it, or lets the call wait.
+// The needs of each call of the page. `EngineMode.prepare` meets them, or lets the call wait.
 
 import type { HostCalls } from "../messages/calls.js";
 

@@ -1,4 +1,4 @@
-// What differs between an engine without a server, one with a local log, and one that follows a server.
+// The interface of an engine without a server, one with a local log, and one that follows a server.
 
 import type { EngineSetup } from "../engine/engine-setup.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";

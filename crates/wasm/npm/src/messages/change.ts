@@ -82,7 +82,7 @@ const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:[T ][\d:.]+)?$/i;
 
 /** Refuses a local time. A condition reads it as UTC, and a `Date` with that meaning shows another day in most zones. */
 function dateOf(text: string, column: string): Date | null {
-  // That is the value of an empty field for a date.
+  // A form's empty date field gives this text.
   if (text === "") return null;
   const date = new Date(text);
   if (!LOCAL_TIME.test(text) && !Number.isNaN(+date)) return date;

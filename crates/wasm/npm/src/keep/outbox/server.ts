@@ -1,4 +1,4 @@
-// What the outbox asks of the server that gets its commands.
+// The interface of the server that gets the outbox's commands.
 
 import type { Command, Outcome } from "../../exports.js";
 import type { StoredCommand } from "../stored-commands.js";
