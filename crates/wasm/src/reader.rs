@@ -61,7 +61,7 @@ pub struct Reader {
 enum InputOrder {
     #[default]
     File,
-    /// That of the file, which is in doubt if the times contradict it.
+    /// The order of the file, which is in doubt if the times contradict it.
     Checked,
     Time,
 }

@@ -267,7 +267,8 @@ fn each_event_has_the_author_of_its_step() {
 #[test]
 fn an_export_is_refused_for_the_streams_that_both_devices_have_changed() {
     let [mut laptop, mut phone] = ["a", "b"].map(Tab::new);
-    let (mut at_home, mut away) = (Records::new(), Records::new());
+    let mut at_home = Records::new();
+    let mut away = Records::new();
     for stream in ["both", "only-phone", "only-laptop"] {
         laptop.send(&mut at_home, stream, 1);
     }
@@ -326,7 +327,8 @@ fn an_overlong_record_is_not_held_and_later_refusals_keep_their_places() {
 #[test]
 fn an_export_returns_to_its_device_unless_that_has_undone_it_and_gone_on() {
     let [mut laptop, mut phone] = ["a", "b"].map(Tab::new);
-    let (mut at_home, mut away) = (Records::new(), Records::new());
+    let mut at_home = Records::new();
+    let mut away = Records::new();
     for n in [1, 2] {
         laptop.send(&mut at_home, "a", n);
     }

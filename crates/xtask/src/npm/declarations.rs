@@ -16,7 +16,8 @@ impl Declarations {
     pub(super) fn split(text: &str) -> Self {
         let mut all = Self::default();
         let mut declaration = String::new();
-        let (mut is_internal, mut is_in_body) = (false, false);
+        let mut is_internal = false;
+        let mut is_in_body = false;
         for line in text.split_inclusive('\n') {
             let code = line.trim_end();
             is_internal |= code == " * @internal";
