@@ -1,26 +1,37 @@
 // Functions that all specs share.
 
-import { test as base, expect, type Page } from "@playwright/test";
+import { type BrowserContext, test as base, expect, type Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { skipMediaOverride } from "./firefox.js";
 
 /**
  * A test that also fails if the page or its worker reports an error, or warns of a reactive read. If a
  * test causes errors on purpose, it names them: `test.use({ expectedErrors: /…/ })`.
  */
-export const test = base.extend<{ expectedErrors: RegExp; errors: void }>({
+export const test = base.extend<{
+  expectedErrors: RegExp;
+  watchErrors: (context: BrowserContext) => void;
+}>({
+  browser: async ({ browser, browserName }, use) => {
+    if (browserName === "firefox") skipMediaOverride(browser);
+    await use(browser);
+  },
   // The page itself reports failed requests.
   expectedErrors: [/^Failed to load resource/, { option: true }],
-  errors: [
+  watchErrors: [
     async ({ context, expectedErrors }, use) => {
       const errors: string[] = [];
-      context.on("weberror", (error) => errors.push(String(error.error())));
-      context.on("console", (message) => {
-        // A debug build of Leptos warns of a signal that is read where no change of it is followed.
-        const isReactive = message.type() === "warning" && /reactive/.test(message.text());
-        if (message.type() === "error" || isReactive) errors.push(message.text());
-      });
-      await use();
+      const watch = (watched: BrowserContext) => {
+        watched.on("weberror", (error) => errors.push(String(error.error())));
+        watched.on("console", (message) => {
+          // A debug build of Leptos warns of a signal that is read where no change of it is followed.
+          const isReactive = message.type() === "warning" && /reactive/.test(message.text());
+          if (message.type() === "error" || isReactive) errors.push(message.text());
+        });
+      };
+      watch(context);
+      await use(watch);
       expect([...new Set(errors)].filter((error) => !expectedErrors.test(error))).toEqual([]);
     },
     { auto: true },

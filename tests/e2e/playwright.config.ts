@@ -1,19 +1,10 @@
-import { defineConfig } from "@playwright/test";
+import { defineConfig, type Project } from "@playwright/test";
 
 const address = `http://127.0.0.1:${process.env.DASHBOARD_PORT ?? 4790}`;
 
-export default defineConfig({
-  testDir: ".",
-  testIgnore: "example/**",
-  forbidOnly: true,
-  fullyParallel: true,
-  workers: 2,
-  reporter: "list",
-  // The limits are generous, because two slow cores run two browsers and other programs.
-  timeout: 90_000,
-  expect: { timeout: 20_000 },
+const chromium: Project = {
+  name: "chromium",
   use: {
-    baseURL: address,
     browserName: "chromium",
     launchOptions: {
       executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
@@ -27,11 +18,38 @@ export default defineConfig({
         "--disable-sync",
       ],
     },
+  },
+};
+
+const firefox: Project = {
+  name: "firefox",
+  grep: /@firefox/,
+  use: {
+    browserName: "firefox",
+    // This channel drives a stock Firefox through WebDriver BiDi. The default needs Playwright's patched build.
+    channel: "moz-firefox",
+    launchOptions: { executablePath: process.env.FIREFOX },
+  },
+};
+
+export default defineConfig({
+  testDir: ".",
+  testIgnore: "example/**",
+  forbidOnly: true,
+  fullyParallel: true,
+  workers: 2,
+  reporter: "list",
+  // The limits are generous, because two slow cores run two browsers and other programs.
+  timeout: 90_000,
+  expect: { timeout: 20_000 },
+  use: {
+    baseURL: address,
     // A service worker would answer from its cache, and bypass the responses that specs provide.
     serviceWorkers: "block",
     // Recording traces slows every test. To see more of a failure, run it with `--trace on`.
     screenshot: "only-on-failure",
   },
+  projects: process.env.FIREFOX ? [chromium, firefox] : [chromium],
   webServer: {
     command: "node server.mjs",
     url: address,

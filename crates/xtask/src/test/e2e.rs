@@ -42,6 +42,7 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
         .env("EVERVIEW", gate.server()?);
     if gate.is_full {
         playwright.env("NGINX", programs::NGINX.require()?);
+        playwright.env("FIREFOX", programs::FIREFOX.require()?);
     }
     gate.run(Runner::Playwright, &mut playwright)
 }

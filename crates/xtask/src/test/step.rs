@@ -116,9 +116,9 @@ pub(super) const SLOW: &[Step] = &[
         .needs_if_full(&[FAKETIME, OPENSSL]),
     step("together", "one application with all features, under faults", package::together)
         .needs(&[POSTGRES, NATS, HAPROXY, PGREP]),
-    step("e2e", "the dashboard, in Chromium", e2e::run)
+    step("e2e", "the dashboard, in Chromium; with --full, also in Firefox", e2e::run)
         .needs(&[CHROMIUM, POSTGRES, NATS, HAPROXY])
-        .needs_if_full(&[NGINX]),
+        .needs_if_full(&[NGINX, FIREFOX]),
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker)
         .needs(&[CHROMIUM]),
     step("orders", "the example with its own backend: its types, and in Chromium", e2e::orders)
