@@ -19,6 +19,7 @@ pub(crate) mod changes;
 pub(crate) mod chart;
 pub(crate) mod column;
 pub(crate) mod date;
+pub(crate) mod difference;
 pub(crate) mod fault;
 pub(crate) mod figure;
 pub(crate) mod files;
