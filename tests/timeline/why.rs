@@ -86,8 +86,8 @@ proptest! {
                         prop_assert_eq!(sum, value.as_decimal().unwrap_or(Decimal::ZERO), "{:?}", why);
 let is_sum = column == "total";
                         prop_assert_eq!(value.is_null(), is_sum && count == 0, "{:?}", why);
-                        let amounts: Vec<Value> = amounts.collect();
-                        prop_assert!(amounts.is_sorted_by(|a, b| a >= b), "the largest first");
+                        let sizes = amounts.map(|amount| amount.as_decimal().map(Decimal::abs));
+                        prop_assert!(sizes.is_sorted_by(|a, b| a >= b), "the largest first");
                     }
                 }
             }
@@ -242,7 +242,7 @@ fn a_sum_lists_the_largest_first_and_counts_the_rest() {
 #[test]
 fn the_largest_of_thousands_are_found_wherever_they_are() {
     let text = "views.parts = { key = 'id', on.Put.set.n = 'data.n' }
-        views.whole.sql = 'SELECT SUM(n) AS n FROM parts'";
+        views.whole.sql = 'SELECT SUM(n) AS n, SUM(1000.5 - n) AS net, MAX(1000 - n) AS top FROM parts'";
     let mut engine = Engine::default();
     engine.define(&definitions::parse(text).unwrap()).unwrap();
     for number in 0..3_001 {
@@ -260,6 +260,10 @@ fn the_largest_of_thousands_are_found_wherever_they_are() {
     let found = contributions(&engine.why("whole", &[], "n", 3).unwrap());
     assert_eq!(found.iter().map(|it| &it[..4]).collect::<Vec<_>>(), ["3000", "2999", "2998"]);
     assert_eq!(engine.why("whole", &[], "n", 0).unwrap().rest, 3_001);
+    let mut first =
+        |column| engine.why("whole", &[], column, 1).unwrap().contributions[0].amount.to_string();
+    assert_eq!(first("net"), "-1999.5", "a sum is explained by absolute sizes");
+    assert_eq!(first("top"), "1000", "a maximum is explained by its own value");
 }
 
 #[test]

@@ -80,7 +80,7 @@ pub(crate) use fields::FieldSearch;
 use ingest::StagingBuffer;
 pub(crate) use ingest::{IngestOutcome, RecordEnd, RecordOrigin};
 use kinds::RecordKinds;
-pub(crate) use kinds::{EnvelopePaths, EnvelopeRole, KindCode, input_with};
+pub(crate) use kinds::{EnvelopePaths, EnvelopeRole, KindCode, OtherInputs, input_with};
 pub use line_matcher::LineMatcher;
 pub(crate) use line_matcher::{MatchedLines, NextLine};
 pub(crate) use names::NameTable;

@@ -15,6 +15,7 @@ use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
+use super::explain::ContributionOrder;
 use super::{Operand, RowScope};
 use crate::collections::paged::PagedRows;
 use crate::sql::{Aggregation, EvaluateError, Expr};
@@ -307,8 +308,13 @@ impl AggregateStates {
         })
     }
 
-    pub(super) fn is_least(&self, measure: usize) -> bool {
-        matches!(self.measures[measure], AggregateFunction::Least(_))
+    /// Returns the order in which the contributions to a measure explain it.
+    pub(super) fn ranking(&self, measure: usize) -> ContributionOrder {
+        match self.measures[measure] {
+            AggregateFunction::Least(_) => ContributionOrder::Ascending,
+            AggregateFunction::Greatest(_) => ContributionOrder::Descending,
+            _ => ContributionOrder::Magnitude,
+        }
     }
 
     /// Returns the contribution of a row to a measure: 1 to a count and the value to others. NULL

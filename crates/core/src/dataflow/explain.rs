@@ -38,9 +38,33 @@ struct RowAmount {
     amount: Cell,
 }
 
+/// The order of the contributions to an aggregate, by which those that decide it come first.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ContributionOrder {
+    Ascending,
+    Descending,
+    /// Descending without the signs, since a large refund explains a sum as a large sale does.
+    Magnitude,
+}
+
+impl ContributionOrder {
+    fn compare(self, a: Cell, b: Cell, dictionary: &Dictionary) -> Ordering {
+        let descending = dictionary.compare(b, a);
+        let magnitude = |cell: Cell| {
+            cell.is_number().then(|| Some(dictionary.value(cell).as_decimal()?.abs())).flatten()
+        };
+        match self {
+            Self::Ascending => descending.reverse(),
+            Self::Descending => descending,
+            Self::Magnitude if descending.is_eq() => descending,
+            Self::Magnitude => magnitude(b).cmp(&magnitude(a)).then(descending),
+        }
+    }
+}
+
 impl Dataflow {
-    /// Returns the origins of a cell, at most `max_count` of them, and the number of further ones. The
-    /// largest contribution comes first or, for a minimum, the smallest.
+    /// Returns the origins of a cell in their [`ContributionOrder`], at most `max_count` of them, and the
+    /// number of further ones.
     pub(crate) fn origins(
         &mut self,
         key: &[Cell],
@@ -108,10 +132,10 @@ impl SelectBranch {
         };
         let exprs = &self.items.exprs;
         let measure = column.and_then(|column| group.measure_of(&exprs[column]));
-        let is_upwards = measure.is_some_and(|measure| group.aggregates.is_least(measure));
+        let order = measure
+            .map_or(ContributionOrder::Descending, |measure| group.aggregates.ranking(measure));
         let by_place = |a: &RowAmount, b: &RowAmount, dictionary: &Dictionary| {
-            let by_amount = dictionary.compare(b.amount, a.amount);
-            let by_amount = if is_upwards { by_amount.reverse() } else { by_amount };
+            let by_amount = order.compare(a.amount, b.amount, dictionary);
             by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
         };
         let keep_first = |parts: &mut Vec<RowAmount>, dictionary: &Dictionary| {

@@ -81,6 +81,19 @@ impl<'a> Json<'a> {
         out.push_str(&self.text[start..]);
     }
 
+    /// Returns the value's text with each escape replaced by its character. It is for people to read, and
+    /// may not be valid JSON.
+    ///
+    /// ```
+    /// use everview_core::json::Json;
+    ///
+    /// assert_eq!(Json::parse(r#"["Z\u00fcrich"]"#)?.unescaped(), r#"["Zürich"]"#);
+    /// # Ok::<(), everview_core::json::JsonError>(())
+    /// ```
+    pub fn unescaped(self) -> Cow<'a, str> {
+        if self.text.contains('\\') { Cow::Owned(unescape(self.text)) } else { self.text.into() }
+    }
+
     /// Returns true if the value is `null`.
     pub fn is_null(self) -> bool {
         self.text == "null"

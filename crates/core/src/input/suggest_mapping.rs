@@ -1,5 +1,7 @@
 //! Suggests a mapping for an input from the names of its fields and from their values.
 
+mod type_values;
+
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -200,7 +202,7 @@ impl<'a> FieldSample<'a> {
             let is_usual = !field.has_nulls && self.records <= 2 * field.values.len();
             time.is_none() || is_usual && field.distinct() <= (self.records / 4).clamp(20, 1_000)
         });
-        event_type.or(time)?;
+        event_type.or(time).or_else(|| self.type_by_values(None))?;
         // Beside a type, even small numbers count as times.
         let time = time.or_else(|| self.named(&TIMES).into_iter().find(|it| is_time(it.values[0])));
         let id = complete(&IDS);
@@ -213,12 +215,16 @@ impl<'a> FieldSample<'a> {
             let ranked = free.filter_map(|field| Some((field.stream_rank()?, field)));
             ranked.min_by_key(|(rank, _)| *rank).map(|(_, field)| field)
         });
+        // A `name` is as often that of a person or a product.
+        let by_name = event_type.filter(|field| !is_alike(&field.name, "name"));
+        let likeliest = by_name.or_else(|| self.level().filter(|_| event_type.is_none()));
+        let likeliest = likeliest.or_else(|| self.type_by_values(subject)).or(event_type);
         let path = |field: Option<&SampledField<'_>>| field.map(|field| field.path.clone());
         let both = columns.map(|(date, clock)| [&date.name, "+", &clock.name].concat());
         Some(Mapping {
             id: path(id.filter(|_| repeated.is_none())),
             source: path(event_type.and(complete(&["source"]))),
-            event_type: path(event_type.or_else(|| self.level())),
+            event_type: path(likeliest),
             subject: path(subject),
             time: both.as_deref().map(quote_field).or_else(|| path(time)),
             sequence: path(event_type.and(complete(&SEQUENCES))),

@@ -12,16 +12,24 @@ use crate::{Position, Timestamp};
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct TimeOrderCheck {
     pub(super) last: Option<Timestamp>,
+    /// No event is later than this.
+    pub(super) latest: Option<Timestamp>,
     /// True if an event may be earlier than the one before it in the log.
     pub(super) is_broken: bool,
 }
 
 impl TimeOrderCheck {
+    /// The state after events were added whose times were not looked at.
+    pub(super) const fn unknown(self) -> Self {
+        Self { latest: Some(Timestamp::MAX), is_broken: true, ..self }
+    }
+
     #[inline]
     pub(super) fn note(&mut self, time: Option<Timestamp>) {
         if time.is_some() {
             self.is_broken |= time < self.last;
             self.last = time;
+            self.latest = self.latest.max(time);
         }
     }
 }
@@ -176,7 +184,7 @@ impl Log {
     /// Records that the events are in the order of their times.
     pub(crate) fn set_in_order(&mut self) {
         let last = self.positions().rev().find_map(|position| self.time(position));
-        self.chronology = TimeOrderCheck { last, is_broken: false };
+        self.chronology = TimeOrderCheck { last, is_broken: false, ..self.chronology };
     }
 
     /// Removes all sequence numbers, so that the events can be put into any order.

@@ -14,7 +14,9 @@ use super::block::{BlockEvent, BlockWriter, EnvelopeValues, EventBlock, FieldVal
 use super::deduplication::id_hash;
 use super::event::DEFAULT_TYPE;
 use super::segment::OpenSegment;
-use super::{EnvelopeRole, FieldAutomaton, Gap, GeneratedId, KindCode, Log, MAX_EVENTS};
+use super::{
+    EnvelopeRole, FieldAutomaton, Gap, GeneratedId, KindCode, Log, MAX_EVENTS, OtherInputs,
+};
 use crate::collections::hash_index::TOUCHED_TOGETHER;
 use crate::encoding::json::may_hold_json;
 use crate::{Epoch, Timestamp};
@@ -27,6 +29,7 @@ pub(crate) struct RecordOrigin<'a> {
     /// The id of the first record, if its mapping has none. The next records have the next numbers.
     pub(crate) id: GeneratedId<'a>,
     pub(crate) end: RecordEnd,
+    pub(crate) others: &'a OtherInputs,
 }
 
 /// How a record ends. Each kind but the first has the maximum number of bytes in a record.
@@ -95,7 +98,7 @@ impl Log {
             let mark = segment.block.mark();
             let is_clean = log.stage(segment.block, origin, input, bytes);
             let mut staged = core::mem::take(&mut log.staging.records);
-            log.accept_staged(segment, origin.epoch, &staged, &mut ingested);
+            log.accept_staged(segment, origin.epoch, origin.others, &staged, &mut ingested);
             if is_clean && ingested.repeated.is_none() {
                 log.staging.accepted_in_last = staged.len().max(log.staging.accepted_in_last);
             } else {
@@ -152,6 +155,7 @@ impl Log {
         &mut self,
         segment: &mut OpenSegment<'_>,
         epoch: Epoch,
+        others: &OtherInputs,
         staged: &[StagedRecord],
         ingested: &mut IngestOutcome,
     ) {
@@ -162,7 +166,7 @@ impl Log {
             let block = &*segment.block;
             let was_before_base = has_earlier_keys
                 && self.was_before_base(self.seeds[*source as usize], block.read(envelope.id));
-            if was_before_base || !self.dedup.add(*hash) {
+            if was_before_base || others.may_have(envelope.time) || !self.dedup.add(*hash) {
                 ingested.repeated =
                     Some([envelope.source, envelope.id].map(|name| block.read(name).name().into()));
                 return;

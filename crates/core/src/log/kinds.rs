@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::Log;
 use super::automaton::FormatId;
-use crate::TimeFormat;
+use crate::{TimeFormat, Timestamp};
 
 /// The parts of an event for which a mapping names a field, in the order of [`EnvelopePaths`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +54,22 @@ pub(super) struct RecordKind {
     /// which notes the fields of the mapping that it finds.
     pub(super) parsed_roles: u128,
     pub(super) has_events: bool,
+}
+
+/// The other inputs whose events a record with an id but no source may repeat. Each input is a source of
+/// its own, so the index of duplicates alone would miss the overlap of two exports.
+#[derive(Debug, Default)]
+pub(crate) struct OtherInputs {
+    pub(crate) names: Vec<Arc<str>>,
+    latest: Option<Timestamp>,
+}
+
+impl OtherInputs {
+    /// Returns false if they have no event with this time. That spares files in order of time all lookups.
+    #[inline]
+    pub(crate) fn may_have(&self, time: Option<Timestamp>) -> bool {
+        !self.names.is_empty() && time <= self.latest
+    }
 }
 
 /// Separates the name of an input from the format of its times.
@@ -143,6 +159,18 @@ impl Log {
         }
         let kind = self.kind_with(paths, input);
         self.kinds.reading.insert((Arc::clone(paths), kind)).1
+    }
+
+    /// Returns the inputs that share their ids with the records of a kind, the latest first.
+    pub(crate) fn other_inputs(&self, kind: KindCode) -> OtherInputs {
+        let shares_ids = |kind: &RecordKind| matches!(kind.paths, [Some(_), None, ..]);
+        let own = self.kinds.get(kind);
+        if !shares_ids(own) {
+            return OtherInputs::default();
+        }
+        let others = self.kinds.all.iter().rev().filter(|it| shares_ids(it) && it.name != own.name);
+        let names = others.map(|it| Arc::clone(&it.name)).collect();
+        OtherInputs { names, latest: self.chronology.latest }
     }
 
     /// Returns the prefix of the ids that are numbers of records.

@@ -171,7 +171,13 @@ impl Log {
             for batch in records.chunks(TOUCHED_TOGETHER) {
                 staged.clear();
                 staged.extend(batch.iter().map(|record| log.staged(segment.block, *record)));
-                log.accept_staged(segment, epoch, &staged, ingested);
+                log.accept_staged(
+                    segment,
+                    epoch,
+                    &super::OtherInputs::default(),
+                    &staged,
+                    ingested,
+                );
                 if ingested.repeated.is_some() {
                     let mark =
                         segment.block.mark_after(segment.entries.len(), BlockMark::default());

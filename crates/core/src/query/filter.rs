@@ -12,6 +12,7 @@ use super::run::ReadSource;
 use super::selection::is_excluded;
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
+use crate::encoding::json::Json;
 use crate::sql::{
     EnumLabels, EvaluateError, Expr, Function, Leaf, NumberType, Operator, PathStep, QualifiedName,
     SqlError, quoted_values,
@@ -222,7 +223,14 @@ impl Value {
 }
 
 /// Returns true if a text contains another one in any case. The other one must be in lower case.
+/// In JSON, an escape also counts as the character for which it stands.
 pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
+    contains_as_written(text, lower)
+        || text.contains('\\')
+            && Json::parse(text).is_ok_and(|json| contains_as_written(&json.unescaped(), lower))
+}
+
+fn contains_as_written(text: &str, lower: &str) -> bool {
     let Some(&first) = lower.as_bytes().first() else { return true };
     if !lower.is_ascii() {
         return text.to_lowercase().contains(lower);

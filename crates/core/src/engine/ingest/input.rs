@@ -2,7 +2,7 @@
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -14,7 +14,7 @@ use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
 use crate::log::event::attributes_of;
 use crate::log::{
     EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, LineMatcher, MatchedLines,
-    ParsedRecord, RecordEnd, RecordOrigin,
+    OtherInputs, ParsedRecord, RecordEnd, RecordOrigin,
 };
 use crate::{AppendError, Epoch, Event, Log, Notice, NoticeKind, Position, RefuseReason};
 
@@ -59,8 +59,8 @@ impl Engine {
     /// Returns a matcher for the later lines of an input, if the log can take them without the parser.
     pub(super) fn line_matcher(&mut self, reader: &Reader) -> Option<LineMatcher> {
         let next = reader.next_line().filter(|_| reader.id_prefix.is_none())?;
-        let kind = self.intake_of(reader).kind;
-        self.log.line_matcher(kind, next)
+        let RecordSink { kind, others, .. } = self.intake_of(reader);
+        others.names.is_empty().then(|| self.log.line_matcher(kind, next))?
     }
 
     /// Appends lines that were matched ahead, in place of reading them. Returns the bytes of those that it has taken.
@@ -130,6 +130,7 @@ impl Engine {
             epoch: self.log.epoch(),
             prefix: reader.id_prefix.clone().unwrap_or_else(|| self.log.prefix(kind)),
             is_identified: reader.id_prefix.is_some(),
+            others: self.log.other_inputs(kind),
             log: &mut self.log,
             intake: &mut self.intake,
             notices: &mut self.notices,
@@ -158,6 +159,7 @@ pub(super) struct RecordSink<'a> {
     prefix: Arc<str>,
     /// True if the prefix and the input's name belong to one file alone.
     is_identified: bool,
+    others: OtherInputs,
     /// The maximum number of refusals, gaps and notices to keep.
     kept: usize,
 }
@@ -198,9 +200,7 @@ impl RecordSink<'_> {
                 AppendError::OtherEvent { source_name: record.source.to_string(), id, position };
             return self.refuse(place, RefuseReason::Append(error), record.raw.as_bytes());
         }
-        // The new id depends on the content, so that events of the same file are recognised when it
-        // is read again.
-        let given = format!("{id}~{:016x}", XxHash64::oneshot(0, record.raw.as_bytes()));
+        let given = id_by_content(record);
         let is_named = paths[EnvelopeRole::Id as usize].is_some();
         let kind = self.log.unnamed(self.kind);
         let renamed = ParsedRecord { id: given.as_str().into(), ..record.clone() };
@@ -218,11 +218,24 @@ impl RecordSink<'_> {
         }
     }
 
+    /// Returns true if another input has brought the event of a record, with the same id and content.
+    fn is_in_other_input(&mut self, record: &ParsedRecord<'_>) -> bool {
+        self.others.may_have(record.time)
+            && self.others.names.iter().any(|input| {
+                let position = self.log.recognised(input, &record.id);
+                position.and_then(|position| self.log.get(position)).is_some_and(|known| {
+                    is_same(&known, record)
+                        || self.log.find_event(input, &id_by_content(record)).is_some()
+                })
+            })
+    }
+
     /// Appends known records without the parser. The first one has this number in its input.
     fn ingest(&mut self, bytes: &[u8], number: u64, end: RecordEnd) -> IngestOutcome {
         let id = GeneratedId { prefix: &self.prefix, number: Some(number) };
-        let mut ingested =
-            self.log.ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, end }, bytes);
+        let origin =
+            RecordOrigin { kind: self.kind, epoch: self.epoch, id, end, others: &self.others };
+        let mut ingested = self.log.ingest(&origin, bytes);
         self.count(&mut ingested);
         ingested
     }
@@ -234,6 +247,12 @@ impl RecordSink<'_> {
             self.intake.accept(Some(gap), self.kept);
         }
     }
+}
+
+/// Returns the id for a record whose own is taken. It depends on the content, so that the event is recognised
+/// when it is read again.
+fn id_by_content(record: &ParsedRecord<'_>) -> String {
+    format!("{}~{:016x}", record.id, XxHash64::oneshot(0, record.raw.as_bytes()))
 }
 
 /// Returns true if an event has the same content as a record, even if it is written differently.
@@ -251,8 +270,10 @@ fn is_same(event: &Event<'_>, record: &ParsedRecord<'_>) -> bool {
                 || values.is_some_and(|(known, new)| known.is_same(new))
         })
     };
+    // The default stream is named like the input, which says nothing about the event.
+    let has_default_stream = event.subject == event.source && record.subject == record.source;
     event.event_type == record.event_type
-        && event.subject == record.subject
+        && (event.subject == record.subject || has_default_stream)
         && event.time == record.time
         && Json::from_checked(&event.data).is_same(data)
         && (!data.is_null() || has_same_attributes())
@@ -278,6 +299,10 @@ impl InputSink for RecordSink<'_> {
     }
 
     fn record(&mut self, place: InputPlace, record: &ParsedRecord<'_>) {
+        if self.is_in_other_input(record) {
+            self.intake.duplicates += 1;
+            return self.remark(place, NoticeKind::Repeated { id: record.id.to_string() });
+        }
         let mut record = Cow::Borrowed(record);
         let (paths, _) = self.log.read_by(self.kind);
         if paths[EnvelopeRole::Id as usize].is_none() && !self.prefix.is_empty() {

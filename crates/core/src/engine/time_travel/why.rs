@@ -21,8 +21,8 @@ pub struct Why {
     /// The events that wrote the cell, in order. In a derived view: those that wrote the source
     /// cells, as far as contributions are listed.
     pub causes: Vec<Cause>,
-    /// In a derived view: the rows that the cell is computed from. The largest contributions come
-    /// first or, for a `MIN`, the smallest. For a `COUNT` or `SUM` they add up to the value.
+    /// In a derived view: the rows that the cell is computed from. They are ranked by their absolute
+    /// size, but a `MIN` or `MAX` begins with its own value. For a `COUNT` or `SUM` they add up to the value.
     pub contributions: Vec<Contribution>,
     /// The number of contributions that are not listed.
     pub rest: usize,

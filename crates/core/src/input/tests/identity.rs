@@ -95,6 +95,37 @@ fn records_with_the_same_id_are_different_events() {
 }
 
 #[test]
+fn inputs_that_overlap_add_each_event_once() {
+    let table = |ids: core::ops::Range<u32>| {
+        let rows = ids.map(|id| format!("e{id},{},{id}\n", 1_767_225_600 + id));
+        format!("id,at,n\n{}", rows.collect::<Vec<_>>().concat())
+    };
+    let lines = |ids: core::ops::Range<u32>| {
+        let line = |id| format!("{{\"n\":{id},\"id\":\"e{id}\",\"at\":{}}}\n", 1_767_225_600 + id);
+        ids.map(line).collect::<Vec<_>>().concat()
+    };
+    for time in [Some("at".into()), None] {
+        let mapping = Mapping { id: Some("id".into()), time, ..Mapping::default() };
+        let inputs = [
+            ("a", &*table(100..350)),
+            ("b", &*lines(300..600)),
+            ("c", &*lines(0..150)),
+            ("a", &*table(100..360)),
+        ];
+        assert_eq!(counts(&read_all(&mapping, &inputs)), (600, 360));
+    }
+}
+
+#[test]
+fn inputs_that_each_count_from_one_keep_their_events_and_ids() {
+    let mapping = Mapping { id: Some("id".into()), ..Mapping::default() };
+    let twice = "id,n\n1,5\n1,6\n";
+    let engine = read_all(&mapping, &[("a", twice), ("b", "id,n\n1,7\n"), ("c", twice)]);
+    assert_eq!(counts(&engine), (3, 2));
+    assert_eq!(ids(&engine)[2], "1");
+}
+
+#[test]
 fn a_cloudevent_with_a_known_source_and_id_is_a_duplicate_or_is_refused() {
     let event = |total: u32| {
         format!(

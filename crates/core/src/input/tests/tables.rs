@@ -57,6 +57,27 @@ fn type_stream_and_time_are_suggested_by_values_and_names() {
 }
 
 #[test]
+fn a_type_is_suggested_by_its_values_under_any_name() {
+    for (header, values, expected) in [
+        ("who,what", "opened assigned commented closed reopened", Some("what")),
+        ("name,x", "login page_view AddToCart buy logout", Some("x")),
+        ("ticket_id,was", "neu in_Arbeit wartet erledigt zu", Some("was")),
+        ("who,region", "north south east west centre", None),
+        ("who,colour", "red green striped blue black", None),
+        ("who,status", "200 404 500 301 302", None),
+    ] {
+        let values: alloc::vec::Vec<&str> = values.split(' ').collect();
+        let mut input = format!("when,currency,{header}\n");
+        for row in 0..40 {
+            let who = ["Ahmed", "Ann", "Bo", "Cy", "Di", "Ed", "Flo", "Gus"][row / 5];
+            let currency = ["USD", "JPY", "EUR"][row % 3];
+            input += &format!("2026-01-01,{currency},{who},{}\n", values[row % 5]);
+        }
+        assert_eq!(suggested(&input).event_type.as_deref(), expected, "{header}");
+    }
+}
+
+#[test]
 fn the_last_row_of_a_long_table_is_read_like_that_of_a_short_one() {
     for (header, first, last) in [
         ("at,n", "01/02/2026,1", "13/02/2026,1"),

@@ -36,7 +36,7 @@ impl Log {
             let origin = Rc::clone(&self.origin);
             let receipts = Rc::clone(&self.receipts);
             *self = Self { origin, storage: self.storage.take(), receipts, ..stored };
-            self.chronology.is_broken = true;
+            self.chronology = self.chronology.unknown();
             return Ok(MergeOutcome {
                 accepted,
                 gaps: self.stored_gaps(),
@@ -53,7 +53,7 @@ impl Log {
                 Arc::make_mut(&mut self.automaton).import(&stored.automaton)
         {
             self.adopt(stored, &edges, &formats);
-            self.chronology.is_broken = true;
+            self.chronology = self.chronology.unknown();
             return Ok(MergeOutcome { accepted, ..MergeOutcome::default() });
         }
         self.merge(&stored)
