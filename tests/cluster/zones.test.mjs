@@ -96,6 +96,12 @@ test("a zone is lost with its last node, and not by a stop", async (context) => 
 
   await b.kill();
   await incidentOf(a, /^B fell silent, A, C and D carried on$/);
+  // Nodes that were last heard within a second of each other are one incident, and B is missed after just that time.
+  await until("D has outlived B", async () => {
+    const { nodes } = await a.ask("/cluster");
+    const silentMs = ({ name }) => nodes.find(({ node }) => node === name).silent_ms;
+    return silentMs(b) - silentMs(d) > 2_000;
+  });
   await d.kill();
   assert.deepEqual((await incidentOf(a, /^D fell silent.*; zone b was lost$/)).lost_zones, ["b"]);
   await c.kill("SIGTERM");
