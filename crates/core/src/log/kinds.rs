@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::Log;
 use super::automaton::FormatId;
-use crate::{TimeFormat, Timestamp};
+use crate::{Event, TimeFormat, Timestamp};
 
 /// The parts of an event for which a mapping names a field, in the order of [`EnvelopePaths`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,6 +108,19 @@ impl RecordKinds {
 }
 
 impl Log {
+    /// Returns the paths within an event's data from which a mapping has read its type, stream and time.
+    pub fn mapped_paths<'a>(&'a self, event: &'a Event<'_>) -> impl Iterator<Item = &'a [String]> {
+        let is_its = |kind: &&RecordKind| {
+            let [_, source, .., data] = &kind.paths;
+            data.is_none() && (source.is_some() || *kind.name == *event.source)
+        };
+        self.kinds.with_events().filter(is_its).flat_map(|kind| {
+            let [_, _, event_type, subject, time, ..] = &kind.paths;
+            let time = time.as_deref().filter(|_| event.time.is_some());
+            [event_type.as_deref(), subject.as_deref(), time].into_iter().flatten()
+        })
+    }
+
     /// Returns the number of a format in the automaton, unless there are too many.
     pub(super) fn format(&mut self, paths: &EnvelopePaths, times: TimeFormat) -> Option<FormatId> {
         let known = self.automaton.time_reader.and(self.automaton.find_format(paths, times));
