@@ -98,7 +98,6 @@ export class ProjectionStates {
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
   #run(running: RunningView, batch: EventBatch, stored: StoredRows, messageOf: (error: unknown) => string): string {
-    running.reducer.beginBatch();
     const keys = new Map<RowId, BatchKey>();
     const rows = new Map<string, BatchKey["row"]>();
     const rowWith = (key: RowId) => {

@@ -10,6 +10,8 @@ const sloppy = (body) => new Function("state", "event", `const { n } = event.dat
 
 const key = (event) => event.subject;
 const initial = () => ({ n: 0, inner: { n: 0 }, list: [0], map: new Map([[0, { n: 0 }]]) });
+/** A large state is checked in another way than a small one. */
+const large = () => ({ ...initial(), padding: Array.from({ length: 100 }, () => ({})) });
 const SUMS = { view: "sums" };
 
 async function refusalOf(context, reducer, events) {
@@ -29,9 +31,17 @@ test("a reducer that changes its state outside strict mode is refused", async (c
     "state.map.get(0).n += n; return state",
     "state['key' + n] = n; return state",
     "if (n === 3) delete state.inner; return state",
+    "const inner = structuredClone(state.inner); state.n += n; return { ...state, inner }",
+    "if (state.inner === state.inner && state.list === state.list) state.n += n; return state",
   ]) {
     const events = [1, 2, 3].map((n) => added("a", n));
-    assert.match(await refusalOf(context, { evolve: sloppy(body) }, events), /changes its state/, body);
+    for (const first of [initial, large]) {
+      assert.match(
+        await refusalOf(context, { initial: first, evolve: sloppy(body) }, events),
+        /changes its state/,
+        body,
+      );
+    }
   }
 });
 
@@ -49,12 +59,32 @@ test("so is one that does it late in a long load, or to a part that all first st
   assert.match(await refusalOf(context, sharing, [added("a", 1), added("b", 2)]), /changes its state/);
 });
 
+test("so is one rare call among thousands of its type, in a small or a large state", async (context) => {
+  const events = Array.from({ length: 3_000 }, (_, at) => ({ ...added("a", at + 1), id: `e${at + 1}` }));
+  const appending = "return { ...state, n, list: [...state.list, { n }] }";
+  for (const body of [
+    "if (n === 2777) state.inner.n = n; return { ...state, n }",
+    `if (n === 2777) state.list[2000].n = n; ${appending}`,
+    `if (n === 2777) state.list[2000] = null; ${appending}`,
+    // The next event overwrites the field, so only the past would be wrong.
+    `if (n === 2777) state.step = -1; else state = { ...state, step: n }; ${appending}`,
+  ]) {
+    const db = await open(context, { views: { sums: projection({ key, initial, evolve: sloppy(body) }) } });
+    await db.add(events);
+    assert.match((await db.ignored()).join(), /e2777.*changes its state/s, body);
+    await db.seek(2776);
+    assert.equal((await db.query(SUMS))[0].n, 2776, body);
+  }
+});
+
 test("the check changes no result", async (context) => {
   const cyclic = {};
   cyclic.self = cyclic;
   for (const reducer of [
     { evolve: sloppy("return { ...state, n: state.n + n }") },
     { evolve: sloppy("const next = structuredClone(state); next.n += n; return next") },
+    { evolve: sloppy("const next = structuredClone(state); next.n += n; return next"), initial: large },
+    { evolve: sloppy("Object.freeze(state); return { ...state, n: state.n + n }"), initial: large },
     { evolve: sloppy("state.map.set(n, n); return { ...state, n: state.n + n }") },
     { evolve: sloppy("event.data.n += state.n; return event.data") },
     { evolve: sloppy("return { ...state, n: state.n + n }"), initial: () => ({ n: 0, cyclic }) },
