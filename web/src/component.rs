@@ -6,6 +6,7 @@
 
 pub(crate) mod badge;
 pub(crate) mod chart;
+pub(crate) mod command_form;
 pub(crate) mod crash;
 pub(crate) mod dialog;
 pub(crate) mod drawer;
@@ -27,6 +28,7 @@ pub(crate) mod noticed;
 pub(crate) mod opener;
 pub(crate) mod page_commands;
 pub(crate) mod page_status;
+pub(crate) mod press_guard;
 pub(crate) mod progress;
 pub(crate) mod scale;
 pub(crate) mod sentence;

@@ -11,6 +11,7 @@
 //! - `health`, `nodes`, `real_incident` and `uptime` describe real nodes, and `incident` and
 //!   `quorum` simulated ones. `release` describes dry runs and versions of the definitions.
 //! - `form` turns the JSON Schema of a command into fields, and their texts into JSON.
+//!   `conflict` reads the conflicts between real regions.
 
 pub(crate) mod axis;
 pub(crate) mod board;
@@ -18,6 +19,7 @@ pub(crate) mod breakpoint;
 pub(crate) mod changes;
 pub(crate) mod chart;
 pub(crate) mod column;
+pub(crate) mod conflict;
 pub(crate) mod date;
 pub(crate) mod difference;
 pub(crate) mod fault;

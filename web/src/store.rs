@@ -46,6 +46,8 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::backend::Backend;
+use crate::model::form::shop::FIRST_ORDER;
+use crate::model::form::{CommandDraft, SendingKey};
 use crate::model::line::LogRange;
 use crate::model::route::{Route, SourceLink};
 use crate::model::seek::SeekQueue;
@@ -53,7 +55,7 @@ use crate::model::tour::EntryPoint;
 use crate::preference::Preference;
 
 pub(crate) use boards::{AskedFigure, SaveState};
-pub(crate) use commands::{CommandDraft, CommandKind, SentCommand, fresh_key};
+pub(crate) use commands::{SentCommand, fresh_key};
 pub(crate) use definitions::DraftText;
 pub(crate) use find::{ActiveSearch, SearchOutcome, SearchTarget};
 pub(crate) use inspected::InspectedPage;
@@ -100,6 +102,8 @@ pub(crate) struct Store {
     boards: StoredValue<boards::Boards>,
     /// The form for commands.
     pub(crate) draft: RwSignal<CommandDraft>,
+    /// Its idempotency key.
+    pub(crate) sending_key: RwSignal<SendingKey>,
     /// The draft of the definitions, and their versions.
     editing: StoredValue<definitions::DefinitionsState>,
 }
@@ -237,7 +241,8 @@ impl Store {
             simulated: StoredValue::new(ClusterSignals::default()),
             sent: RwSignal::new(Vec::new()),
             boards: StoredValue::default(),
-            draft: RwSignal::new(CommandDraft::default()),
+            draft: RwSignal::new(CommandDraft::for_stream(FIRST_ORDER)),
+            sending_key: RwSignal::new(SendingKey::new(fresh_key())),
             editing: StoredValue::default(),
         };
         let on_report = move |report| store.inspected().receive(report);

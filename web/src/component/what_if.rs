@@ -3,8 +3,8 @@
 use everview_protocol::session::{EventDetail, WhatIf};
 use leptos::prelude::*;
 
+use crate::model::form::shop;
 use crate::model::json_tree::indented;
-use crate::store::CommandKind;
 
 /// The ways to change the log at an event.
 #[component]
@@ -18,10 +18,10 @@ pub(crate) fn WhatIfForms(
     let added_type = RwSignal::new(String::new());
     let added_stream = RwSignal::new(String::new());
     let added = RwSignal::new(String::new());
-    let sent = RwSignal::new(CommandKind::default());
+    let sent = RwSignal::new(shop::commands().remove(0));
     let sent_stream = RwSignal::new(String::new());
     let sent_data = RwSignal::new(String::new());
-    Effect::new(move |_| sent_data.set(indented(&sent.get().example())));
+    Effect::new(move |_| sent_data.set(indented(&sent.with(shop::example))));
     let at = Memo::new(move |_| event.with(|event| event.row.position));
     // Another event fills in its own values.
     Effect::new(move |_| {
@@ -54,17 +54,20 @@ pub(crate) fn WhatIfForms(
         submit.prevent_default();
         on_fork.run(WhatIf::Commanded {
             after: at.get_untracked(),
-            command_type: sent.get_untracked().name().to_owned(),
+            command_type: sent.get_untracked().command_type,
             stream: sent_stream.get_untracked().trim().to_owned(),
             data: sent_data.get_untracked(),
         });
     };
-    let option = move |kind: CommandKind| {
-        view! { <option value=kind.name() selected=move || sent.get() == kind>{kind.name()}</option> }
+    let option = move |name: String| {
+        let own = name.clone();
+        let is_chosen = move || sent.with(|sent| sent.command_type == own);
+        view! { <option value=name.clone() selected=is_chosen>{name.clone()}</option> }
     };
     let choose = move |name: String| {
-        let kind = CommandKind::ALL.into_iter().find(|kind| kind.name() == name);
-        sent.set(kind.unwrap_or_default());
+        if let Some(command) = shop::commands().into_iter().find(|it| it.command_type == name) {
+            sent.set(command);
+        }
     };
     view! {
         <details class="what-if">
@@ -88,7 +91,7 @@ pub(crate) fn WhatIfForms(
             <form on:submit=command>
                 <label for="what-if-command">"A command was sent after it"</label>
                 <select id="what-if-command" on:change:target=move |event| choose(event.target().value())>
-                    {CommandKind::ALL.into_iter().map(option).collect_view()}
+                    {shop::commands().into_iter().map(|it| option(it.command_type)).collect_view()}
                 </select>
                 <label for="what-if-order">"about order"</label>
                 <input id="what-if-order" type="text" required bind:value=sent_stream />

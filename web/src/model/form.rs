@@ -5,8 +5,12 @@ use std::borrow::Cow;
 use everview_core::json::{Json, quote};
 use everview_protocol::session::KnownField;
 
+mod draft;
+pub(crate) mod shop;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use draft::{CommandDraft, FilledCommand, OfferedCommand, SendingKey};
 
 /// The way in which a value is entered.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +34,8 @@ pub(crate) enum InputKind {
 pub(crate) struct SchemaField {
     /// Its name; empty if it is the whole data.
     pub(crate) name: String,
+    /// The words beside its control.
+    pub(crate) label: String,
     /// The way in which it is entered.
     pub(crate) kind: InputKind,
     /// The text that it begins with.
@@ -97,18 +103,14 @@ impl SchemaField {
         let description = schema.get("description").and_then(text);
         let name = known.name.clone();
         let is_required = known.is_required;
-        Self { name, kind, initial, description, is_required, is_nullable }
-    }
-
-    /// Returns its name with spaces.
-    pub(crate) fn label(&self) -> String {
-        if self.name.is_empty() { "Data".to_owned() } else { self.name.replace('_', " ") }
+        let label = if name.is_empty() { "Data".to_owned() } else { name.replace('_', " ") };
+        Self { name, label, kind, initial, description, is_required, is_nullable }
     }
 
     /// Returns the JSON of an entered text, or none if the field is left out.
     fn value(&self, said: &str) -> Result<Option<String>, InvalidInput> {
         let said = said.trim();
-        let label = self.label();
+        let label = self.name.replace('_', " ");
         let invalid = |problem| InvalidInput { field: Some(self.name.clone()), problem };
         let refused = |expected: &str| {
             let found =
@@ -149,7 +151,7 @@ impl SchemaField {
 /// # Errors
 ///
 /// Returns the first field whose text does not fit its kind.
-pub(crate) fn data(
+fn data(
     fields: &[SchemaField],
     said: impl Fn(&SchemaField) -> String,
 ) -> Result<String, InvalidInput> {
@@ -164,6 +166,11 @@ pub(crate) fn data(
         members.push(format!("{name}:{value}"));
     }
     Ok(format!("{{{}}}", members.join(",")))
+}
+
+/// Returns the path of the value that a server's reason for an invalid command names.
+pub(crate) fn refused_path(reason: &str) -> Option<&str> {
+    Some(reason.split_once("field `")?.1.split_once("`: ")?.0)
 }
 
 /// Returns a server's refusal of the value at a path, with the field that has this value.

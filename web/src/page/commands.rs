@@ -1,20 +1,18 @@
 //! The page for commands to the simulated cluster or to a server.
 //!
-//! The simulated shop has a fixed form, and a server's form is made from the JSON Schemas of its
-//! commands. Both send through `store/commands.rs`, which adds the idempotency key.
+//! The simulated shop has fixed commands, and a server describes its own by JSON Schemas. Both
+//! are sent through `store/commands.rs`, which adds the idempotency key.
 
-mod form;
 mod history;
 mod sending;
-mod server;
 
 use leptos::prelude::*;
 
-use crate::reactive::When;
+use crate::model::form::shop;
+use crate::reactive::{When, part};
 use crate::store::{Login, Store};
-use form::CommandForm;
 use history::History;
-use server::ServerForm;
+use sending::Sending;
 
 /// A form for a command, and the list of those that were sent.
 #[component]
@@ -39,14 +37,24 @@ pub(crate) fn CommandsPage() -> impl IntoView {
         )),
         _ => None,
     });
+    let is_server = Memo::new(move |_| store.is_server());
+    let offered =
+        Memo::new(
+            move |_| if is_server.get() { store.server_commands() } else { shop::commands() },
+        );
+    let form = move || {
+        let stream_label = if is_server.get() { "Stream" } else { "Order" };
+        view! { <Sending offered stream_label refusal /> }
+    };
+    let nothing = || {
+        view! { <p class="empty">"This server takes no commands, only events from programs."</p> }
+    };
     let reason = move || view! { <p class="says" role="status">{closed}</p> };
     view! {
         <div class="page commands">
             <h1>"Commands"</h1>
             <When is_true=move || closed.with(Option::is_none) otherwise=reason>
-                <When is_true=move || store.is_server() otherwise=move || view! { <CommandForm refusal /> }>
-                    <ServerForm refusal />
-                </When>
+                <When is_true=move || offered.with(|all| !all.is_empty()) otherwise=nothing>{part(form)}</When>
                 <History />
             </When>
         </div>

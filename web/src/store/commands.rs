@@ -1,61 +1,11 @@
 //! Sending commands.
 
-use std::collections::BTreeMap;
-
-use everview_core::command::Message as _;
-use everview_core::orders::OrderCommand;
 use everview_protocol::session::{CommandOutcome, CommandResult, Reply, Request};
 use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::now_ms;
-
-/// The form for commands. All kinds of commands share its fields.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct CommandDraft {
-    /// The kind of the command.
-    pub(crate) kind: CommandKind,
-    /// The idempotency key. A command with the same key is carried out only once.
-    pub(crate) key: String,
-    /// The order.
-    pub(crate) order: String,
-    /// The customer.
-    pub(crate) customer: String,
-    /// The region of the customer.
-    pub(crate) region: String,
-    /// The article.
-    pub(crate) sku: String,
-    /// The number of articles.
-    pub(crate) quantity: String,
-    /// The price of one article, in cents.
-    pub(crate) price_cents: String,
-    /// The method of payment.
-    pub(crate) method: String,
-    /// The carrier.
-    pub(crate) carrier: String,
-    /// The reason for the cancellation.
-    pub(crate) reason: String,
-    /// The type of the command for a server, once the user has chosen one.
-    pub(crate) command_type: Option<String>,
-    /// The fields of the command for a server, by its type and their names.
-    pub(crate) said: BTreeMap<(String, String), String>,
-}
-
-/// A command of the order domain.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum CommandKind {
-    /// Places an order.
-    #[default]
-    PlaceOrder,
-    /// Adds an article to the order.
-    AddItem,
-    /// Pays the order.
-    PayOrder,
-    /// Ships the order.
-    ShipOrder,
-    /// Cancels the order.
-    CancelOrder,
-}
+use crate::model::form::{FilledCommand, OfferedCommand};
 
 /// A command that was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,99 +14,11 @@ pub(crate) struct SentCommand {
     pub(crate) number: usize,
     /// The idempotency key.
     pub(crate) key: String,
-    /// The stream, such as an order.
-    pub(crate) stream: String,
-    /// The type.
-    pub(crate) command_type: String,
+    pub(crate) command: FilledCommand,
     /// The outcome, once it is known.
     pub(crate) outcome: Option<CommandOutcome>,
     /// The time until the outcome, in milliseconds.
     pub(crate) took_ms: Option<u64>,
-}
-
-impl Default for CommandDraft {
-    fn default() -> Self {
-        Self {
-            kind: CommandKind::default(),
-            key: fresh_key(),
-            order: "my-order-1".into(),
-            customer: "ada".into(),
-            region: "north".into(),
-            sku: "tea".into(),
-            quantity: "1".into(),
-            price_cents: "450".into(),
-            method: "card".into(),
-            carrier: "post".into(),
-            reason: "changed my mind".into(),
-            command_type: None,
-            said: BTreeMap::new(),
-        }
-    }
-}
-
-impl CommandKind {
-    /// All kinds, in the order in which an order needs them.
-    pub(crate) const ALL: [Self; 5] =
-        [Self::PlaceOrder, Self::AddItem, Self::PayOrder, Self::ShipOrder, Self::CancelOrder];
-
-    /// Returns its name.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::PlaceOrder => "PlaceOrder",
-            Self::AddItem => "AddItem",
-            Self::PayOrder => "PayOrder",
-            Self::ShipOrder => "ShipOrder",
-            Self::CancelOrder => "CancelOrder",
-        }
-    }
-
-    /// Returns example data, as JSON text.
-    pub(crate) fn example(self) -> String {
-        let draft = CommandDraft { kind: self, ..CommandDraft::default() };
-        draft.command().map(|command| command.data()).unwrap_or_default()
-    }
-}
-
-/// The reason why the form does not make a command, as the user reads it.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum CommandDraftError {
-    #[error("Name the order.")]
-    NoOrder,
-    #[error("The {field} must be a whole number, found “{text}”.")]
-    NotANumber { field: &'static str, text: String },
-}
-
-impl CommandDraft {
-    /// Returns the command of the form.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the order has no name, or a field is not a number.
-    pub(crate) fn command(&self) -> Result<OrderCommand, CommandDraftError> {
-        if self.order.trim().is_empty() {
-            return Err(CommandDraftError::NoOrder);
-        }
-        let text = |text: &String| text.trim().to_owned();
-        Ok(match self.kind {
-            CommandKind::PlaceOrder => OrderCommand::PlaceOrder {
-                customer: text(&self.customer),
-                region: text(&self.region),
-            },
-            CommandKind::AddItem => OrderCommand::AddItem {
-                sku: text(&self.sku),
-                quantity: number(&self.quantity, "quantity")?,
-                price_cents: number(&self.price_cents, "price")?,
-            },
-            CommandKind::PayOrder => OrderCommand::PayOrder { method: text(&self.method) },
-            CommandKind::ShipOrder => OrderCommand::ShipOrder { carrier: text(&self.carrier) },
-            CommandKind::CancelOrder => OrderCommand::CancelOrder { reason: text(&self.reason) },
-        })
-    }
-}
-
-/// Reads a whole number from a field.
-fn number(text: &str, field: &'static str) -> Result<i64, CommandDraftError> {
-    text.trim().parse().map_err(|_| CommandDraftError::NotANumber { field, text: text.to_owned() })
 }
 
 /// Returns a new idempotency key: the time, and a random number in case another page makes a key at
@@ -168,20 +30,26 @@ pub(crate) fn fresh_key() -> String {
 }
 
 impl Store {
-    /// Sends a command with the stream and the key of the form. `data` is JSON text. Once the
-    /// command is decided, the form gets a new key.
-    pub(crate) fn dispatch(self, command_type: &str, data: String) {
-        let (key, stream) =
-            self.draft.with_untracked(|draft| (draft.key.clone(), draft.order.trim().to_owned()));
+    /// Returns the commands that the followed server decides.
+    pub(crate) fn server_commands(self) -> Vec<OfferedCommand> {
+        self.connection().with(|connection| {
+            connection.iter().flat_map(|it| &it.commands).map(OfferedCommand::of).collect()
+        })
+    }
+
+    /// Sends a command with the key that the form shows for it.
+    pub(crate) fn dispatch(self, command: FilledCommand) {
+        let key = self.sending_key.write().send(&command, fresh_key());
+        let is_same = |it: &SentCommand| it.key == key && it.command == command;
+        // The worker repeats a command by itself until it has an outcome.
+        if self.sent.with_untracked(|all| all.iter().any(|it| it.outcome.is_none() && is_same(it)))
+        {
+            return;
+        }
         let number = self.sent.with_untracked(Vec::len) + 1;
-        let request = Request::Dispatch {
-            key: key.clone(),
-            stream: stream.clone(),
-            command_type: command_type.into(),
-            data,
-        };
-        let command_type = command_type.into();
-        let sent = SentCommand { number, key, stream, command_type, outcome: None, took_ms: None };
+        let FilledCommand { command_type, stream, data } = command.clone();
+        let request = Request::Dispatch { key: key.clone(), stream, command_type, data };
+        let sent = SentCommand { number, key, command, outcome: None, took_ms: None };
         self.sent.update(|all| all.insert(0, sent));
         let begun = now_ms();
         self.ask(request, move |reply| {
@@ -197,13 +65,13 @@ impl Store {
     }
 
     fn finish(self, number: usize, outcome: CommandOutcome, took_ms: f64) {
-        if !matches!(outcome.result, CommandResult::Unavailable { .. }) {
-            self.draft.update(|draft| draft.key = fresh_key());
-        }
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it fits")]
         let took_ms = Some(took_ms as u64);
         self.sent.update(|all| {
             if let Some(sent) = all.iter_mut().find(|sent| sent.number == number) {
+                if !matches!(outcome.result, CommandResult::Unavailable { .. }) {
+                    self.sending_key.update(|key| key.settle(&sent.key));
+                }
                 sent.outcome = Some(outcome);
                 sent.took_ms = took_ms;
             }

@@ -44,19 +44,20 @@ impl Store {
         interval_ms: u32,
         is_wanted: Signal<bool>,
     ) -> RwSignal<T> {
-        self.report_at(Signal::stored(path.to_owned()), interval_ms, is_wanted)
+        self.report_at(Signal::stored(path.to_owned()), interval_ms, is_wanted, NodeResponse::json)
     }
 
-    /// Does the same for a path that may change.
-    pub(crate) fn report_at<T: Default + DeserializeOwned + Send + Sync + 'static>(
+    /// Does the same for a path that may change, and with a reader of its own.
+    pub(crate) fn report_at<T: Default + Send + Sync + 'static>(
         self,
         path: Signal<String>,
         interval_ms: u32,
         is_wanted: Signal<bool>,
+        read: fn(&NodeResponse) -> Result<T, NodeError>,
     ) -> RwSignal<T> {
         let report = RwSignal::new(T::default());
         let listener = move |result: Result<NodeResponse, _>| {
-            if let Ok(found) = result.and_then(|result| result.json()) {
+            if let Ok(found) = result.and_then(|result| read(&result)) {
                 report.set(found);
             }
         };

@@ -1,6 +1,6 @@
 use everview_protocol::session::KnownField;
 
-use super::{InputKind, SchemaField, data, refusal};
+use super::{CommandDraft, InputKind, SchemaField, SendingKey, data, refusal, refused_path, shop};
 
 fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
     let name = name.to_owned();
@@ -62,7 +62,37 @@ fn a_refusal_goes_to_the_field_that_has_its_path() {
         ("lines.0.sku", Some("lines"), "lines.0.sku: no"),
         ("liner", None, "liner: no"),
     ] {
-        let invalid = refusal(&fields, path, &format!("it cannot be read: field `{path}`: no"));
+        let reason = format!("it cannot be read: field `{path}`: no");
+        let invalid = refusal(&fields, refused_path(&reason).unwrap(), &reason);
         assert_eq!((invalid.field.as_deref(), &*invalid.problem), (name, problem));
     }
+}
+
+#[test]
+fn a_draft_sends_the_texts_that_it_shows_for_the_chosen_command() {
+    let offered = shop::commands();
+    let mut draft = CommandDraft::for_stream(" mine ");
+    draft.enter("PayOrder", &offered[2].fields[0], "cash".into());
+    let sent = |draft: &CommandDraft| draft.fill(draft.chosen(&offered).unwrap()).unwrap();
+    assert_eq!(sent(&draft).data, r#"{"customer":"ada","region":"north"}"#);
+
+    draft.command_type = Some("PayOrder".into());
+
+    assert_eq!((&*sent(&draft).stream, &*sent(&draft).data), ("mine", r#"{"method":"cash"}"#));
+}
+
+#[test]
+fn only_the_retry_of_an_undecided_sending_keeps_its_key() {
+    let [one, other] =
+        ["a", "b"].map(|it| CommandDraft::for_stream(it).fill(&shop::commands()[0]).unwrap());
+    let mut key = SendingKey::new("1".into());
+
+    assert_eq!(key.send(&one, "2".into()), "1");
+    assert_eq!((key.of(Some(&one)), key.of(Some(&other))), ("1", "2"));
+    assert_eq!(key.send(&one, "unused".into()), "1");
+    assert_eq!(key.send(&other, "3".into()), "2");
+    key.settle("1");
+    assert!(key.is_retry(Some(&other)));
+    key.settle("2");
+    assert_eq!(key.send(&other, "4".into()), "3");
 }

@@ -7,6 +7,7 @@ use leptos::prelude::*;
 
 use super::regions::{RegionBoxes, names_of};
 use crate::component::badge::{Badge, Tone};
+use crate::component::press_guard::{PressGuard, ignore_held_enter};
 use crate::model::format::{counted, grouped};
 use crate::model::regions::{agreement, conflict_text};
 use crate::reactive::{When, part};
@@ -137,13 +138,15 @@ fn WriteForm(
     let row = RwSignal::new("row-1".to_owned());
     let field = RwSignal::new("note".to_owned());
     let value = RwSignal::new("mine".to_owned());
+    let guard = PressGuard::default();
     let send = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
+        guard.rest();
         let words = [region, row, field, value].map(|word| word.get_untracked().trim().to_owned());
         ask.run(RegionsRequest::Step { text: format!("edit {}", words.join(" ")) });
     };
     view! {
-        <form class="command-fields" on:submit=send>
+        <form class="command-fields" on:submit=send on:input=move |_| guard.lift() on:keydown=ignore_held_enter>
             {part(move || {
                 let names = names.get();
                 let options = names.iter().map(|name| (name.as_str(), name.as_str()));
@@ -153,7 +156,7 @@ fn WriteForm(
             {choice("edit-field", "Field", field, FIELDS)}
             {input("edit-value", "Value, a word or a number", value)}
             <div class="command-field">
-                <button type="submit" class="button">"Write"</button>
+                <button type="submit" class="button" aria-disabled=guard.disabled(false.into()) on:click=move |click| guard.stop_repeat(&click)>"Write"</button>
             </div>
         </form>
     }

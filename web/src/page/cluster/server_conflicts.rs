@@ -1,20 +1,21 @@
 //! The conflicts between real regions, and how these regions compare.
 
-mod correction;
+mod resolving;
 
-use js_sys::{JSON, encode_uri_component};
+use everview_core::json::Json;
 use leptos::prelude::*;
-use serde::{Deserialize, Deserializer};
-use wasm_bindgen::JsValue;
+use serde::Deserialize;
 
 use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::component::sentence::sentence;
-use crate::model::format::{counted, grouped};
+use crate::model::conflict::{self, Conflict, ConflictEvent, Fields, ResultingRow};
+use crate::model::format::{counted, grouped, position};
+use crate::model::route::Route;
 use crate::reactive::{When, part};
-use crate::store::Store;
+use crate::store::{NodeError, Store};
 use crate::zone::Zone;
-use correction::{Correction, CorrectionForm};
+use resolving::Resolving;
 
 const POLL_INTERVAL_MS: u32 = 500;
 
@@ -27,6 +28,7 @@ const PAGE: u64 = 20;
 struct ConflictList {
     region: Option<u8>,
     problem: Option<String>,
+    #[serde(skip)]
     conflicts: Vec<Conflict>,
     total: u64,
     open: u64,
@@ -50,61 +52,20 @@ struct RowComparison {
     are_equal: bool,
 }
 
-#[derive(Clone, PartialEq, Deserialize)]
-struct Conflict {
-    id: String,
-    row: String,
-    outcome: String,
-    column: Option<String>,
-    earlier: ConflictEvent,
-    later: ConflictEvent,
-    versions: Vec<Version>,
-    resolved: Option<Resolution>,
-}
-
-#[derive(Clone, PartialEq, Deserialize)]
-struct ConflictEvent {
-    region: u8,
-    #[serde(rename = "type")]
-    event_type: String,
-    stream: String,
-    #[serde(default, deserialize_with = "as_json")]
-    data: String,
-    value: Option<String>,
-}
-
-#[derive(Clone, PartialEq, Deserialize)]
-struct Version {
-    /// The time of the event's stamp, in microseconds.
-    number: u64,
-}
-
-#[derive(Clone, PartialEq, Deserialize)]
-struct Resolution {
-    #[serde(rename = "resolution")]
-    kind: String,
-    command: Option<String>,
-    by: Option<String>,
-}
-
-/// Returns the beginning of some data. A row has no room for more.
-fn as_json<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    let value: JsValue = serde_wasm_bindgen::preserve::deserialize(from)?;
-    let json = JSON::stringify(&value).ok().and_then(|it| it.as_string()).unwrap_or_default();
-    Ok(json.char_indices().nth(200).map_or(json.clone(), |(end, _)| format!("{}…", &json[..end])))
-}
-
 /// The conflicts of the followed server's region.
 #[component]
 pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
     let store = expect_context::<Store>();
     let only_open = RwSignal::new(true);
     let offset = RwSignal::new(0_u64);
-    let correcting = RwSignal::new(None::<Correction>);
+    let resolving = Resolving::new(store);
     let path =
         move || format!("/conflicts?open={}&offset={}&limit={PAGE}", only_open.get(), offset.get());
     let list =
-        store.report_at::<ConflictList>(Signal::derive(path), POLL_INTERVAL_MS, has_regions.into());
+        store.report_at(Signal::derive(path), POLL_INTERVAL_MS, has_regions.into(), |response| {
+            let json = Json::parse(&response.text).map_err(|_| NodeError::Unreadable)?;
+            Ok(ConflictList { conflicts: conflict::read(json), ..response.json()? })
+        });
     let conflicts = Memo::new(move |_| list.with(|list| list.conflicts.clone()));
     let count =
         Memo::new(move |_| list.with(|it| if only_open.get() { it.open } else { it.total }));
@@ -130,8 +91,7 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
         };
         view! { <button type="button" class="tab" aria-pressed=is_chosen on:click=choose>{word}</button> }
     };
-    let rows =
-        move || conflicts.get().into_iter().map(|it| row(it, correcting, store)).collect_view();
+    let streams = Memo::new(move |_| conflicts.with(|all| conflict::streams_with_several(all)));
     let none = || {
         view! { <p class="empty">"This server has no second region, so its writes cannot conflict."</p> }
     };
@@ -139,12 +99,17 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
         <When is_true=has_regions otherwise=none>
             <p class="answer" role="status">{part(says)}</p>
             <ul id="region-facts" class="region-facts" aria-label="The two regions">{part(facts)}</ul>
-            <CorrectionForm correcting />
+            {resolving.form()}
             <div class="row" role="group" aria-label="Conflicts to show">
                 {choice("Open", true)}
                 {choice("All", false)}
                 {part(move || pages(offset, count.get(), conflicts.with(Vec::len) as u64))}
             </div>
+            <When is_true=move || store.may_operate() && streams.with(|all| !all.is_empty())>
+                <div class="row" role="group" aria-label="Streams with several conflicts">
+                    <For each=move || streams.get() key=Clone::clone let(stream)>{resolving.stream_button(&stream)}</For>
+                </div>
+            </When>
             <When is_true=move || conflicts.with(|all| !all.is_empty())>
                 <div class="table-scroll" tabindex="0" role="region" aria-label="Conflicts as a table">
                     <table class="table region-conflicts" id="conflicts">
@@ -157,7 +122,11 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
                                 <th scope="col">"resolution"</th>
                             </tr>
                         </thead>
-                        <tbody>{part(rows)}</tbody>
+                        <tbody>
+                            <For each=move || conflicts.get() key=|it| it.id.clone() let(conflict)>
+                                {row(conflict, conflicts, resolving, store)}
+                            </For>
+                        </tbody>
                     </table>
                 </div>
             </When>
@@ -229,64 +198,63 @@ fn pages(offset: RwSignal<u64>, count: u64, shown: u64) -> Option<AnyView> {
     (0 < first || shown < count).then(|| view.into_any())
 }
 
-fn outcome_text(conflict: &Conflict) -> String {
-    let Conflict { earlier, later, .. } = conflict;
-    let value = |event: &ConflictEvent| event.value.clone().unwrap_or_default();
-    match (&*conflict.outcome, &conflict.column) {
-        (_, Some(column)) => {
-            format!("In {column}, {} has overwritten {}.", value(later), value(earlier))
-        }
-        ("deleted", _) => "The later event has deleted the row.".into(),
-        ("recreated", _) => "The later event has brought back the deleted row.".into(),
-        ("superseded", _) => "Both have one id or key, so only the earlier event counts.".into(),
-        ("both-count", _) => "Both events count.".into(),
-        (other, _) => other.into(),
-    }
+fn fields(Fields { shown, left_out }: Fields) -> AnyView {
+    let shown = shown.into_iter().map(|field| view! { <li><code>{field}</code></li> });
+    let more =
+        (0 < left_out).then(|| view! { <li class="hint">"and "{grouped(left_out)}" more"</li> });
+    view! { <ul class="conflict-fields">{shown.collect_view()}{more}</ul> }.into_any()
 }
 
-fn event_cell(label: &'static str, event: &ConflictEvent, version: Option<&Version>) -> AnyView {
-    let time = version.map(|it| Zone::of_page().moment((it.number / 1_000).cast_signed()));
-    let place =
-        format!("{} · region {} · {}", event.stream, event.region, time.unwrap_or_default());
-    view! {
-        <td data-label=label>
-            <b>{event.event_type.clone()}</b>" "<code>{event.data.clone()}</code>
-            <p class="hint">{place}</p>
-        </td>
-    }
-    .into_any()
+fn event_cell(event: ConflictEvent, store: Store) -> AnyView {
+    let time = Zone::of_page().moment(event.time_ms);
+    let place = format!("{} · region {} · {time}", event.stream, event.region);
+    let link = event.position.map(|at| {
+        let href =
+            Signal::derive(move || Route { event: Some(at), ..store.route.get() }.to_string());
+        view! { <a href=href>{position(at)}</a> }
+    });
+    view! { <b>{event.event_type}</b>" "{link}{fields(event.fields)}<p class="hint">{place}</p> }
+        .into_any()
 }
 
-fn resolution_cell(
-    conflict: &Conflict,
-    correcting: RwSignal<Option<Correction>>,
+fn resulting_row(ResultingRow { view, key, cells }: ResultingRow) -> AnyView {
+    let state = if cells.is_some() { "is now" } else { "is deleted" };
+    view! { <p class="hint">{format!("{view}: {key} {state}")}</p>{cells.map(fields)} }.into_any()
+}
+
+/// Each cell is drawn again only if it changes, so that no button is replaced during a click.
+fn row(
+    first: Conflict,
+    conflicts: Memo<Vec<Conflict>>,
+    resolving: Resolving,
     store: Store,
 ) -> AnyView {
-    if let Some(Resolution { kind, command, by }) = &conflict.resolved {
-        let with = command.as_ref().map(|command| format!(" with {command}")).unwrap_or_default();
-        let by = by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
-        return format!("{kind}{with}{by}").into_any();
-    }
-    if !store.may_operate() {
-        return "open".into_any();
-    }
-    let path = format!("/conflicts/resolve?conflict={}", encode_uri_component(&conflict.id));
-    let correction = Correction::of(conflict, path.clone());
+    let conflict = Memo::new(move |before: Option<&Conflict>| {
+        conflicts.with(|all| {
+            all.iter().find(|it| it.id == first.id).or(before).unwrap_or(&first).clone()
+        })
+    });
+    let earlier = Memo::new(move |_| conflict.with(|it| it.earlier.clone()));
+    let later = Memo::new(move |_| conflict.with(|it| it.later.clone()));
+    let resolution = Memo::new(move |_| conflict.with(|it| it.resolution.clone()));
+    let may_operate = Memo::new(move |_| store.may_operate());
+    let outcome = move || {
+        let Conflict { outcome, rows, .. } = conflict.get();
+        view! { <p>{outcome}</p>{rows.into_iter().map(resulting_row).collect_view()} }
+    };
+    let action = move || match resolution.get() {
+        Some(resolution) => resolution.into_any(),
+        None if may_operate.get() => resolving.buttons(&conflict.get_untracked()),
+        None => "open".into_any(),
+    };
     view! {
-        <div class="row">
-            <button type="button" class="button" on:click=move |_| store.order(path.clone())>"Accept"</button>
-            <button type="button" class="button" on:click=move |_| correcting.set(Some(correction.clone()))>"Correct…"</button>
-        </div>
+        <tr>
+            <th scope="row">{Signal::derive(move || conflict.with(|it| it.row.clone()))}</th>
+            <td data-label="earlier">{part(move || event_cell(earlier.get(), store))}</td>
+            <td data-label="later">{part(move || event_cell(later.get(), store))}</td>
+            <td>{part(outcome)}</td>
+            <td>{part(action)}</td>
+        </tr>
     }
     .into_any()
-}
-
-fn row(conflict: Conflict, correcting: RwSignal<Option<Correction>>, store: Store) -> AnyView {
-    let cells = view! {
-        {event_cell("earlier", &conflict.earlier, conflict.versions.first())}
-        {event_cell("later", &conflict.later, conflict.versions.last())}
-        <td>{outcome_text(&conflict)}</td>
-        <td>{resolution_cell(&conflict, correcting, store)}</td>
-    };
-    view! { <tr><th scope="row">{conflict.row}</th>{cells}</tr> }.into_any()
 }

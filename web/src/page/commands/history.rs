@@ -60,8 +60,8 @@ fn row(sent: SentCommand, whose: &'static str) -> impl IntoView {
     let node = sent.outcome.and_then(|outcome| outcome.node).unwrap_or_default();
     view! {
         <tr>
-            <th scope="row">{sent.command_type}</th>
-            <td>{sent.stream}</td>
+            <th scope="row">{sent.command.command_type}</th>
+            <td>{sent.command.stream}</td>
             <td><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></td>
             <td>{node}</td>
             <td class="number">{sent.took_ms.map(duration)}</td>

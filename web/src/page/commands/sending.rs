@@ -1,24 +1,50 @@
-//! The end of each command form: the idempotency key and the button.
+//! The form for commands with its idempotency key.
 
+use everview_protocol::session::CommandResult;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::component::command_form::{CommandForm, FormState};
+use crate::component::press_guard::PressGuard;
+use crate::model::form::{OfferedCommand, SendingKey};
 use crate::reactive::When;
 use crate::store::{Store, fresh_key};
 
-/// The idempotency key of the draft, and the button that sends it.
+/// The form that sends the store's draft.
 #[component]
 pub(super) fn Sending(
+    offered: Memo<Vec<OfferedCommand>>,
+    stream_label: &'static str,
     /// The reason why no command can be sent now, if there is one.
     refusal: Signal<Option<&'static str>>,
-    /// The error in the user's input, if there is one.
-    #[prop(into)]
-    problem: Signal<Option<String>>,
-    /// The type of the command.
-    name: Signal<String>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    view! {
+    let guard = PressGuard::default();
+    let state = FormState::new(store.draft, offered, guard);
+    let command = Memo::new(move |_| state.filled()?.ok());
+    let key = Signal::derive(move || {
+        store.sending_key.with(|key| key.of(command.get().as_ref()).to_owned())
+    });
+    let action = Signal::derive(move || {
+        let is_retry = store.sending_key.with(|key| key.is_retry(command.get().as_ref()));
+        format!("Send {}{}", state.command_type(), if is_retry { " again" } else { "" })
+    });
+    let refused = Signal::derive(move || {
+        let last = store.sent.with(|sent| sent.first().cloned())?;
+        match last.outcome?.result {
+            CommandResult::Invalid { field, reason }
+                if last.command.command_type == state.command_type() =>
+            {
+                state.refusal(&field, &reason)
+            }
+            _ => None,
+        }
+    });
+    let set_key = move |key: String| {
+        guard.lift();
+        store.sending_key.set(SendingKey::new(key));
+    };
+    let key_field = view! {
         <div class="command-key">
             <label for="command-key">"Idempotency key"</label>
             <div class="row">
@@ -26,45 +52,24 @@ pub(super) fn Sending(
                     id="command-key"
                     type="text"
                     autocomplete="off"
-                    prop:value=Signal::derive(move || store.draft.with(|draft| draft.key.clone()))
-                    on:input:target=move |event| {
-                        let key = event.target().value();
-                        store.draft.update(|draft| draft.key = key);
-                    }
+                    prop:value=key
+                    on:input:target=move |event| set_key(event.target().value())
                 />
-                <button
-                    type="button"
-                    class="button"
-                    on:click=move |_| store.draft.update(|draft| draft.key = fresh_key())
-                >
-                    "New key"
-                </button>
+                <button type="button" class="button" on:click=move |_| set_key(fresh_key())>"New key"</button>
             </div>
             <p class="hint">"Sent twice with the same key, a command is done once."</p>
         </div>
-        <p class="problem" role="alert">{problem}</p>
-        <div class="row">
-            <button type="submit" class="button button-strong" disabled=move || refusal.get().is_some()>
-                {Signal::derive(move || format!("Send {}", name.get()))}
-            </button>
-            <Refusal refusal />
-        </div>
-    }
-}
-
-/// The reason why the button is disabled, with a button that leaves the past.
-#[component]
-fn Refusal(
-    /// The reason.
-    refusal: Signal<Option<&'static str>>,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
+    }.into_any();
+    let is_blocked = Signal::derive(move || refusal.get().is_some());
+    let on_send = Callback::new(move |command| store.dispatch(command));
     view! {
-        <When is_true=move || refusal.get().is_some()>
-            <Badge tone=Signal::stored(Tone::Idle) word=Signal::derive(move || refusal.get().unwrap_or_default().to_owned()) />
-            <When is_true=move || !store.is_regional()>
-                <button type="button" class="button" on:click=move |_| store.follow()>"To the latest"</button>
+        <CommandForm state stream_label refused action is_blocked on_send more_fields=key_field>
+            <When is_true=is_blocked>
+                <Badge tone=Signal::stored(Tone::Idle) word=Signal::derive(move || refusal.get().unwrap_or_default().to_owned()) />
+                <When is_true=move || !store.is_regional()>
+                    <button type="button" class="button" on:click=move |_| store.follow()>"To the latest"</button>
+                </When>
             </When>
-        </When>
+        </CommandForm>
     }
 }
