@@ -11,7 +11,7 @@ use everview_sync::client::{
 };
 use everview_sync::definitions;
 use everview_sync::javascript::{FollowerOutput, FollowerState, FollowerStep, KeptEvents, moment};
-use js_sys::{Array, Date, Math, Uint8Array};
+use js_sys::{Array, Math, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
@@ -229,6 +229,7 @@ impl Follower {
         ticket: u64,
         command: &'c everview_core::Command,
         expected: Option<&str>,
+        time: Timestamp,
     ) -> ClientInput<'c> {
         self.load_past(engine, usize::MAX);
         if self.client.is_key_logged(command, engine.inner.log()) {
@@ -237,8 +238,7 @@ impl Follower {
         let key = command.idempotency_key.clone().unwrap_or_default();
         self.keys.push((ticket, key, CommandStage::Done));
         let shown = (command.clone(), expected.map(Into::into));
-        let date = moment(Date::now());
-        engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, date));
+        engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, time));
         self.changes += u32::from(engine.head() > engine.confirmed());
         ClientInput::Send { ticket, command: Some(command) }
     }

@@ -60,7 +60,10 @@ function addLiveMembers(engine: Engine, connection: Connection, token: ConnectOp
     watch: (listener) => connection.watch(listener),
     send: (command, options?: { signal?: AbortSignal | undefined }) => {
       requireOptions(options, { signal: "AbortSignal or null" });
-      return connection.send(command, { signal: options?.signal, login: currentLogin(token) });
+      return connection.send(
+        { command, expected: undefined, time: Date.now() },
+        { signal: options?.signal, login: currentLogin(token) },
+      );
     },
     notices: () => [...notices.call(engine), ...connection.notices()],
     serverPosition: (position) => connection.serverPosition(position),

@@ -155,7 +155,8 @@ impl Follower {
         self.step_backend(engine, now, BackendInput::Changed, 0)
     }
 
-    /// Queues a command, and shows the `expected` events or those of its decider. Throws `argument-invalid`.
+    /// Queues a command, and shows the `expected` events or those of its decider, at the time of its dispatch.
+    /// Throws `argument-invalid`.
     pub fn send(
         &mut self,
         engine: &mut Engine,
@@ -163,9 +164,10 @@ impl Follower {
         ticket: u32,
         #[wasm_bindgen(unchecked_param_type = "Command")] command: &JsValue,
         expected: Option<String>,
+        time: f64,
     ) -> Stepped {
         let command = argument::read(command, Command::from_json)?;
-        let input = self.show(engine, ticket.into(), &command, expected.as_deref());
+        let input = self.show(engine, ticket.into(), &command, expected.as_deref(), moment(time));
         self.step(engine, now, input)
     }
 

@@ -12,8 +12,9 @@ import {
   lastPanic,
 } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
-import type { Command, LiveState, Outcome } from "../exports.js";
+import type { LiveState, Outcome } from "../exports.js";
 import type { PageChange } from "../messages/calls.js";
+import type { OutgoingCommand } from "../messages/offline-state.js";
 import type { ConnectionOptions, SendControl, StoredLog } from "./connection-options.js";
 import { type Input, messageOf, Requests } from "./request.js";
 import { Senders } from "./senders.js";
@@ -192,7 +193,7 @@ export class Connection {
   }
 
   /** Queues a command, and shows the `expected` events or those of its decider. */
-  async send(command: Command, control: SendControl, expected?: string): Promise<Outcome> {
+  async send({ command, expected, time }: OutgoingCommand, control: SendControl): Promise<Outcome> {
     if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
     if (`${new URLSearchParams({ [command.type]: command.stream })}`.length > MAX_QUERY_BYTES) {
       throw invalid("at most 32,000 bytes in a URL", "stream", "more");
@@ -202,7 +203,7 @@ export class Connection {
     this.#senders.add(ticket, command, control.login);
     const input: Input = (follower, engine, now) => {
       this.#predicted = ticket;
-      return follower.send(engine, now, ticket, command, expected);
+      return follower.send(engine, now, ticket, command, expected, time);
     };
     try {
       // Only the first load ends without an outcome.

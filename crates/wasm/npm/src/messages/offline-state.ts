@@ -1,6 +1,9 @@
 import type { Command } from "../exports.js";
 import type { FieldIssue } from "./field-issue.js";
 
+/** A command for a connection. Its predicted events get its time, so they keep that over a reload. */
+export type OutgoingCommand = Pick<Submitted, "command" | "expected" | "time">;
+
 /** A command as the application has sent it. */
 export interface Submitted {
   command: Command;

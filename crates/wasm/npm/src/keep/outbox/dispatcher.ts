@@ -70,6 +70,6 @@ export class Dispatcher {
 }
 
 function dispatch({ sent, login, stop }: QueuedCommand, destination: ConnectedServer): Promise<Outcome> {
-  if (isFor(sent, destination)) return destination.send(sent.command, { signal: stop.signal, login }, sent.expected);
+  if (isFor(sent, destination)) return destination.send(sent, { signal: stop.signal, login });
   return Promise.reject(coded("user-changed", "expected the token of the user who sent the command, found another"));
 }

@@ -1,6 +1,7 @@
 // The interface of the server that gets the outbox's commands.
 
-import type { Command, Outcome } from "../../exports.js";
+import type { Outcome } from "../../exports.js";
+import type { OutgoingCommand } from "../../messages/offline-state.js";
 import type { StoredCommand } from "../stored-commands.js";
 
 /** A server that is followed, or is about to be. */
@@ -19,7 +20,7 @@ export interface SendControl {
 /** A node whose events have arrived. */
 export interface ConnectedServer extends TargetServer {
   /** Shows a command at once, and sends it. */
-  send(command: Command, control: SendControl, expected: string | undefined): Promise<Outcome>;
+  send(submitted: OutgoingCommand, control: SendControl): Promise<Outcome>;
   /** Stores the events that have arrived. */
   save(): Promise<void> | undefined;
   /** Stores no events, since the storage is another user's. */
