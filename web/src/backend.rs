@@ -13,8 +13,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, Worker, WorkerOptions, WorkerType};
 
 use crate::dom::{keep_page, worker_script};
-use crate::message::{ToPage, ToWorker, pack, unpack};
-use crate::model::inspected::PageReport;
+use crate::message::{PageNews, ToPage, ToWorker, pack, unpack};
 
 type ReplyHandler = Box<dyn FnOnce(Reply)>;
 
@@ -30,7 +29,7 @@ pub(crate) struct Backend {
     /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
-    on_report: Box<dyn Fn(PageReport)>,
+    on_report: Box<dyn Fn(PageNews)>,
     _page: PageWatch,
 }
 
@@ -43,7 +42,7 @@ impl Backend {
     /// Returns the browser's error if it cannot start a worker.
     pub(crate) fn start(
         react: impl Fn(Update) + 'static,
-        on_report: impl Fn(PageReport) + 'static,
+        on_report: impl Fn(PageNews) + 'static,
     ) -> Result<Rc<Self>, JsValue> {
         let options = WorkerOptions::new();
         options.set_type(WorkerType::Module);

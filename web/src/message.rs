@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use wasm_bindgen::prelude::*;
 use web_sys::{Event, MessageEvent};
 
-use crate::model::inspected::PageReport;
+use crate::model::inspected::{PagePosition, PageReport};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ToWorker {
@@ -27,8 +27,16 @@ pub(crate) enum ToPage {
     Session(WorkerMessage),
     /// The answer to the oldest open question about tiles is attached.
     Tiles,
-    /// The state of the copy of an inspected page.
-    Inspected(PageReport),
+    Inspected(PageNews),
+}
+
+/// A message of the worker about an inspected page.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum PageNews {
+    /// The state of the copy has changed.
+    Report(PageReport),
+    /// The page is to be asked for a position.
+    Seek(PagePosition),
 }
 
 impl From<WorkerMessage> for ToPage {

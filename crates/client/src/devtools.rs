@@ -24,6 +24,9 @@ pub(crate) use log_sender::LogSender;
 /// The interval at which the dashboard's window is polled, since no event says that it has closed.
 const POLL_MS: u32 = 250;
 
+/// The name of the dashboard's window, which is also that of the npm package.
+const WINDOW_NAME: &str = "everview-dashboard";
+
 thread_local! {
     static INSPECTOR: RefCell<Option<Inspector>> = const { RefCell::new(None) };
 }
@@ -45,6 +48,7 @@ extern "C" {
 
 struct Inspector {
     follower: Follower,
+    window: Window,
     url: Url,
     button: DashboardButton,
     link: Option<DashboardLink>,
@@ -96,7 +100,7 @@ impl Inspector {
             || with_inspector(|it| it.open()),
             || with_inspector(|it| report(it.follower.seek_live())),
         )?;
-        button.draw(&follower.connection().get());
+        button.draw(&follower);
         let offers = EventListener::new(window, "message", |event| {
             with_inspector(|it| it.take_offer(event));
         });
@@ -107,17 +111,24 @@ impl Inspector {
                 }
             });
         });
-        Ok(Self { follower, url, button, link: None, _offers: offers, _poll: poll })
+        Ok(Self {
+            follower,
+            window: window.clone(),
+            url,
+            button,
+            link: None,
+            _offers: offers,
+            _poll: poll,
+        })
     }
 
     fn open(&self) {
-        let is_shown = match (&self.link, web_sys::window()) {
-            (Some(link), _) => link.window.focus().is_ok(),
-            (None, own) => {
-                own.is_some_and(|it| matches!(it.open_with_url(&self.url.href()), Ok(Some(_))))
-            }
+        let shown = match &self.link {
+            Some(link) => Ok(Some(link.window.clone())),
+            // A dashboard that shows another source is found by its name, and comes back to this page.
+            None => self.window.open_with_url_and_target(&self.url.href(), WINDOW_NAME),
         };
-        if !is_shown {
+        if !matches!(shown.map(|window| window.map(|it| it.focus())), Ok(Some(Ok(())))) {
             warn("the browser has blocked the window of the dashboard");
         }
     }
@@ -144,7 +155,6 @@ impl Inspector {
             port.close();
         } else {
             self.unlink();
-            report(self.follower.seek_live());
             let requests = EventListener::new(&port, "message", |event| {
                 with_inspector(|it| it.carry_out(event));
             });
@@ -165,7 +175,9 @@ impl Inspector {
     fn unlink(&mut self) {
         if let Some(link) = self.link.take() {
             link.port.close();
-            report(self.follower.seek_live());
+            report(self.follower.change(|session, engine| {
+                session.playhead.request(engine, None, None);
+            }));
         }
     }
 
@@ -173,19 +185,22 @@ impl Inspector {
         let text = event.unchecked_ref::<MessageEvent>().data().as_string().unwrap_or_default();
         let follower = &self.follower;
         report(match serde_json::from_str(&text) {
-            Ok(DashboardMessage::Seek { position }) => match position.map(Position::new) {
-                Some(position) if position < follower.head() => follower.seek(position),
-                _ => follower.seek_live(),
-            },
+            Ok(DashboardMessage::Seek { position, moves }) => {
+                follower.change(move |session, engine| {
+                    session.playhead.request(engine, position.map(Position::new), moves);
+                })
+            }
+            Ok(DashboardMessage::Leave) => return self.unlink(),
             Ok(DashboardMessage::Withdraw { key }) => withdraw(follower, key),
             _ => return,
         });
+        self.button.draw(&self.follower);
         // The dashboard waits for the state, also if that is the same.
         self.send(true);
     }
 
     fn update(&mut self) {
-        self.button.draw(&self.follower.connection().get());
+        self.button.draw(&self.follower);
         self.send(false);
     }
 

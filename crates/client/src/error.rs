@@ -10,7 +10,8 @@ use core::fmt;
 use everview_core::command::{DispatchError, RegisterError};
 use everview_core::typed::RowError;
 use everview_core::{
-    AppendError, DateError, DecimalError, DefineError, ReadError, TimestampError, WhyError,
+    AppendError, DateError, DecimalError, DefineError, Position, ReadError, TimestampError,
+    WhyError,
 };
 use everview_sync::client::ClientError;
 use everview_sync::definitions::DefinitionsError;
@@ -54,6 +55,18 @@ pub enum Error {
     /// The command was withdrawn. If it had reached a node already, it may still be carried out.
     #[error("the command was withdrawn")]
     Withdrawn,
+    /// A dashboard holds the page in the past, so its command was not queued.
+    #[error(
+        "the dashboard holds this page at event {} of {}: go to live to make changes",
+        position.get(),
+        head.get()
+    )]
+    HeldInPast {
+        /// The position that the rows show.
+        position: Position,
+        /// The position of the last event.
+        head: Position,
+    },
     /// The storage of a follower's commands has failed, for this reason.
     #[error("the storage of unsent commands has failed: {0}")]
     Storage(String),

@@ -28,6 +28,7 @@ mod live;
 mod own_log;
 mod owner;
 mod panic;
+mod playhead;
 mod queue;
 mod session;
 mod storage;
@@ -239,8 +240,9 @@ impl Follower {
     /// # Errors
     ///
     /// [`Error::Rejected`] when the node's rules do not allow it, [`Error::Node`] when it is refused,
-    /// [`Error::Withdrawn`] when it is withdrawn. If the connection closes or its user changes, the future
-    /// fails, and a stored command stays for that user's next connection.
+    /// [`Error::Withdrawn`] when it is withdrawn, [`Error::HeldInPast`] while a dashboard holds the page in the
+    /// past. If the connection closes or its user changes, the future fails, and a stored command stays for that
+    /// user's next connection.
     pub fn dispatch(
         &self,
         command: Command,
@@ -266,7 +268,7 @@ impl Follower {
         &self,
         command: Command,
     ) -> impl Future<Output = Result<Delivery>> + Send + use<> {
-        let delivery = self.update(|session, _| session.dispatch(command));
+        let delivery = self.update(|session, engine| session.dispatch(engine, command));
         async { delivery?.await.map_err(|_| Error::stopped()) }
     }
 
@@ -354,10 +356,7 @@ impl Follower {
 
     /// Shows the views and the live rows as they were after the event at a position.
     pub fn seek(&self, position: Position) -> Result<()> {
-        self.change(move |session, engine| {
-            session.is_in_past = true;
-            engine.seek(position);
-        })
+        self.change(move |session, engine| session.playhead.seek(engine, Some(position)))
     }
 
     /// Shows them as they were at a time, and returns their position.
@@ -368,11 +367,12 @@ impl Follower {
 
     /// Shows the latest rows again.
     pub fn seek_live(&self) -> Result<()> {
-        self.change(|session, _| session.is_in_past = false)
+        self.change(|session, engine| session.playhead.seek(engine, None))
     }
 
     /// Adds a button to the page that opens its events, views, queries and commands in the dashboard at a URL,
-    /// whose time bar then rewinds the page. Only that origin gets them. Call it only in development.
+    /// whose time bar then rewinds the page. While that holds the page in the past, its commands fail with
+    /// [`Error::HeldInPast`]. Only that origin gets the data. Call it only in development.
     ///
     /// It keeps the follower until the next call. Outside a page it does nothing, and the console reports an
     /// invalid URL.
@@ -384,7 +384,7 @@ impl Follower {
         }
     }
 
-    fn change(
+    pub(crate) fn change(
         &self,
         change: impl FnOnce(&mut FollowerSession, &mut Engine) + Send + 'static,
     ) -> Result<()> {

@@ -29,12 +29,23 @@
 //! responds to any other on the offered port:
 //!
 //! - If it is linked under that `link` already, it sends `{"type": "alive"}` and closes that port.
-//! - Otherwise it closes its earlier port, returns to live, and keeps the new port as its link. Its
+//! - Otherwise it closes its earlier port, ends a hold, and keeps the new port as its link. Its
 //!   first message there is `start`, or `unavailable`, which it also sends for another version.
 //!
 //! So a reloaded page links again at the next offer, a reloaded dashboard has another `link`, and a
-//! page in the background needs no timer to show that it is there. The page returns to live when
+//! page in the background needs no timer to show that it is there. A link ends with `leave`, or when
 //! the dashboard's window is `closed`.
+//!
+//! # The playhead
+//!
+//! The page owns the position. The dashboard shows that of each `state`, and asks for another with
+//! `seek`. The page counts in `moves` how often either of them has set the position, and carries out
+//! a `seek` only if that names the present count. So a move of the page is never undone by a request
+//! that was made before it, and the first `state` with another count is the response.
+//!
+//! A page that a `seek` has taken to the past is held: it refuses writes, which would change a present
+//! that its user does not see. The hold ends when the page is live or seeks by itself. A held page
+//! returns to live when its link ends.
 //!
 //! # From the page
 //!
@@ -61,10 +72,10 @@
 //! it from then on. A field that is `null` may also be missing.
 //!
 //! ```json
-//! {"type": "state", "confirmed": 6, "position": null,
+//! {"type": "state", "confirmed": 6, "position": null, "moves": 0,
 //!  "connection": {"status": "reconnecting", "sinceMs": 1767225600000, "problem": "no connection"},
 //!  "pending": [{"key": "k-1", "type": "AddItem", "stream": "order-1", "data": "{\"sku\":\"grinder\"}",
-//!               "timeMs": 1767225602000, "shownAs": ["ItemAdded"]}],
+//!               "timeMs": 1767225602000, "position": 7, "shownAs": ["ItemAdded"]}],
 //!  "rejected": [],
 //!  "queries": [{"view": "orders", "where": "total > 0", "orderBy": "total DESC", "limit": 20, "rows": 3}]}
 //! ```
@@ -79,9 +90,10 @@
 //! # From the dashboard
 //!
 //! ```json
-//! {"type": "seek", "position": 3}
-//! {"type": "seek", "position": null}
+//! {"type": "seek", "position": 3, "moves": 0}
+//! {"type": "seek", "position": null, "moves": 1}
 //! {"type": "withdraw", "key": "k-1"}
+//! {"type": "leave"}
 //! ```
 
 use alloc::string::String;
@@ -141,12 +153,17 @@ pub enum DashboardMessage {
     Seek {
         /// The event's position; none returns to live.
         position: Option<u64>,
+        /// The [`PageState::moves`] to which it responds. Without them, a position always counts, and
+        /// a return to live only ends a hold.
+        moves: Option<u64>,
     },
     /// Asks the page to withdraw a pending command, or to dismiss a rejected one.
     Withdraw {
         /// The command's idempotency key.
         key: String,
     },
+    /// The dashboard closes this port, as when it shows another source.
+    Leave,
     /// A message of a later release.
     #[serde(other)]
     Unknown,
@@ -236,6 +253,8 @@ pub struct PageState {
     pub confirmed: u64,
     /// The position that the page's rows show; none while they are live.
     pub position: Option<u64>,
+    /// The number of times that the page or a dashboard has set the position, if the page counts them.
+    pub moves: Option<u64>,
     /// The connection; none if the page follows nothing.
     pub connection: Option<PageConnection>,
     /// The commands that wait for a decision, in their order.
@@ -293,6 +312,8 @@ pub struct PageCommand {
     pub data: String,
     /// The time of its dispatch, as from `Date.now()`.
     pub time_ms: i64,
+    /// The position of its first predicted event, if it has one.
+    pub position: Option<u64>,
     /// The types of its predicted events, if the page knows them.
     #[serde(default)]
     pub shown_as: Vec<String>,

@@ -15,14 +15,16 @@ use crate::store::Store;
 pub(super) fn WhatIfBar() -> impl IntoView {
     let store = expect_context::<Store>();
     let fork = Memo::new(move |_| store.fork());
+    let is_page = Memo::new(move |_| store.is_page());
     let bar = move || {
         fork.get().map(|fork| {
             let number = fork.number;
             let parent = fork_name(fork.parent);
             let words = format!("{}, branched from {parent} at {}", fork.name, position(fork.parting));
+            let code = if is_page.get() { "the page’s code" } else { "the node’s Rust code" };
             let left_out = move || match store.left_out_views().join(", ") {
                 views if views.is_empty() => views,
-                views => format!(". Left out, since they need the page’s code: {views}."),
+                views => format!(". Left out, since they need {code}: {views}."),
             };
             let mode = format!("What if {}", fork_name(Some(number)));
             view! {

@@ -4,8 +4,8 @@ use everview_sync::devtools::PageCommand;
 use leptos::prelude::*;
 
 use crate::model::format::counted;
-use crate::model::inspected::{age, pending_details, sentence};
-use crate::reactive::part;
+use crate::model::inspected::{age, command_behind, pending_details, sentence};
+use crate::reactive::{When, part};
 use crate::store::{InspectedPage, Store};
 
 /// The maximum number of commands that are drawn.
@@ -43,6 +43,29 @@ pub(crate) fn PageCommands(
             </ul>
         })
     })
+}
+
+/// The command for which the page predicts an event. It draws nothing for any other event.
+#[component]
+pub(crate) fn PredictedBy(
+    /// The position of the event.
+    position: u64,
+) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let page = store.inspected();
+    let command = Memo::new(move |_| {
+        page.with_state(|state| command_behind(state, position).cloned()).flatten()
+    });
+    let listed = move || {
+        let entry = entry(page, command.get()?, true, true);
+        Some(view! { <ul class="page-commands" aria-label="Its command">{entry}</ul> })
+    };
+    view! {
+        <When is_true=move || store.is_predicted(position)>
+            <p class="says">"The page predicts this event. Its server has not confirmed it."</p>
+            {part(listed)}
+        </When>
+    }
 }
 
 fn entry(

@@ -19,6 +19,23 @@ pub(crate) enum PageReport {
     Stopped(String),
 }
 
+/// The playhead of a page, as its state has it or as the dashboard asks for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PagePosition {
+    /// The position; none for live.
+    pub(crate) position: Option<u64>,
+    /// The page's last known count of moves.
+    pub(crate) moves: Option<u64>,
+}
+
+/// Returns the waiting command for which a page predicts the event at a position.
+pub(crate) fn command_behind(state: &PageState, position: u64) -> Option<&PageCommand> {
+    state.pending.iter().find(|command| {
+        let index = command.position.and_then(|first| position.checked_sub(first));
+        index.is_some_and(|index| index < command.shown_as.len() as u64)
+    })
+}
+
 /// Returns the title of a column. In a page's `projection`, the states take the place of their indexes.
 pub(crate) fn column_title(name: &str) -> &str {
     if name == "(state index)" { "state" } else { name }

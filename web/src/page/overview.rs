@@ -123,8 +123,11 @@ pub(super) fn Summary() -> impl IntoView {
 /// Returns what was dropped or is missing, since everything else is as it should be.
 pub(super) fn facts(session: &SessionState) -> String {
     let intake = session.intake;
-    let all =
-        [(intake.duplicates, "repeated and counted once"), (intake.gaps, "gaps in the numbers")];
+    let all = [
+        (session.predicted.end.saturating_sub(session.predicted.start), "predicted"),
+        (intake.duplicates, "repeated and counted once"),
+        (intake.gaps, "gaps in the numbers"),
+    ];
     // The node does not count streams.
     let streams =
         (!session.is_remote).then(|| format!(" in {}", counted(session.streams, "stream")));

@@ -1,7 +1,7 @@
-//! A running page as the source: its link, its state, and the seeks that rewind it.
+//! A running page as the source: its link and its state.
 //!
 //! The link lives while the route names the page. Its messages go on to the worker unread, which
-//! reports the state of its copy back.
+//! reports the state of its copy back, and decides when the page is asked to seek.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -14,7 +14,8 @@ use leptos::prelude::*;
 use super::Store;
 use super::page_link::{PageContact, PageLink};
 use crate::dom::on_window;
-use crate::model::inspected::PageReport;
+use crate::message::PageNews;
+use crate::model::inspected::{PagePosition, PageReport};
 use crate::model::route::SourceLink;
 use crate::reactive::react;
 
@@ -29,13 +30,7 @@ pub(crate) struct InspectedPage {
     pub(crate) report: RwSignal<Option<PageReport>>,
     /// The time of the last offer, as from `Date.now()`.
     pub(crate) now_ms: RwSignal<i64>,
-    /// The views of the page's own log, of which a what-if may lack some.
-    views: StoredValue<Vec<String>>,
     link: StoredValue<Option<Rc<PageLink>>, LocalStorage>,
-    /// The last position that the page was asked to show.
-    sought: StoredValue<Option<u64>>,
-    /// True until the page has responded to that. The next seek waits, so that they do not pile up.
-    is_seeking: RwSignal<bool>,
 }
 
 impl Default for InspectedPage {
@@ -44,10 +39,7 @@ impl Default for InspectedPage {
             contact: RwSignal::default(),
             report: RwSignal::default(),
             now_ms: RwSignal::default(),
-            views: StoredValue::default(),
             link: StoredValue::new_local(None),
-            sought: StoredValue::default(),
-            is_seeking: RwSignal::default(),
         }
     }
 }
@@ -68,22 +60,28 @@ impl InspectedPage {
     }
 
     fn send(self, message: &DashboardMessage) {
-        self.link.get_value().inspect(|link| link.send(message));
+        self.with_link(|link| link.send(message));
     }
 
-    pub(super) fn receive(self, report: PageReport) {
-        let was_current =
-            self.report.with_untracked(|it| matches!(it, Some(PageReport::Current(_))));
-        if let (PageReport::Current(state), false) = (&report, was_current) {
-            self.sought.set_value(state.position);
+    fn with_link(self, act: impl FnOnce(&PageLink)) {
+        if let Some(link) = self.link.get_value() {
+            act(&link);
         }
-        if matches!(report, PageReport::Stopped(_)) && self.sought.get_value().is_some() {
-            // A position may mean another event there now, and the time bar no longer moves the page.
-            self.sought.set_value(None);
-            self.send(&DashboardMessage::Seek { position: None });
+    }
+
+    pub(super) fn receive(self, news: PageNews) {
+        match news {
+            PageNews::Seek(PagePosition { position, moves }) => {
+                self.send(&DashboardMessage::Seek { position, moves });
+            }
+            PageNews::Report(report) => {
+                if matches!(report, PageReport::Stopped(_)) {
+                    // The time bar no longer moves the page.
+                    self.with_link(PageLink::release);
+                }
+                self.report.set(Some(report));
+            }
         }
-        self.is_seeking.set(false);
-        self.report.set(Some(report));
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "a date fits")]
@@ -119,17 +117,17 @@ impl Store {
     /// Returns true if the page has confirmed that it shows the past position that is shown here.
     pub(crate) fn page_shows_playhead(self) -> bool {
         let shown = self.inspected().with_state(|state| state.position).flatten();
-        shown == self.position_for_page() && shown == Some(self.playhead.get())
+        shown == Some(self.playhead.get()) && self.fork().is_none()
     }
 
-    /// Returns the page's views that the what-if lacks, since only the page's code can fold them.
+    /// Returns true if a page only predicts the event at a position.
+    pub(crate) fn is_predicted(self, position: u64) -> bool {
+        self.session.with(|open| open.as_ref().is_some_and(|it| it.predicted.contains(&position)))
+    }
+
+    /// Returns the source's views that are not shown, since only the code of its page or node can fold them.
     pub(crate) fn left_out_views(self) -> Vec<String> {
-        let mut views = self.inspected().views.get_value();
-        self.session.with(|open| match open.as_ref().filter(|open| open.source.page().is_some()) {
-            Some(open) => views.retain(|name| open.views.iter().all(|view| view.name != *name)),
-            None => views.clear(),
-        });
-        views
+        self.session.with(|open| open.as_ref().map(|it| it.left_out.clone()).unwrap_or_default())
     }
 
     /// Prepares for the page that the route names, whose first messages open its log.
@@ -138,15 +136,7 @@ impl Store {
         self.send(Request::CancelOpening);
     }
 
-    /// Returns the position that the page is to show; none for live. It cannot show a what-if.
-    fn position_for_page(self) -> Option<u64> {
-        self.session.with(|open| {
-            let open = open.as_ref().filter(|open| !open.is_following && open.fork.is_none())?;
-            Some(open.position)
-        })
-    }
-
-    /// Keeps the link to the page that the route names, and that page at the playhead.
+    /// Keeps the link to the page that the route names.
     pub(super) fn keep_page_link(self) {
         let page = self.inspected();
         let origin = Memo::new(move |_| self.page_origin());
@@ -165,25 +155,7 @@ impl Store {
             }
         });
         // The page only notices a dashboard that is closed, and not one that goes elsewhere.
-        on_window("pagehide", move |_| page.send(&DashboardMessage::Seek { position: None }));
-        react(move || {
-            let position = self.position_for_page();
-            let is_ready = page.with_state(|_| ()).is_some() && !page.is_seeking.get();
-            if is_ready && position != page.sought.get_value() {
-                page.sought.set_value(position);
-                page.is_seeking.update_untracked(|is_seeking| *is_seeking = true);
-                page.send(&DashboardMessage::Seek { position });
-            }
-        });
-        react(move || {
-            self.session.with(|open| {
-                let own =
-                    open.as_ref().filter(|it| it.source.page().is_some() && it.fork.is_none());
-                if let Some(open) = own {
-                    page.views.set_value(open.views.iter().map(|it| it.name.clone()).collect());
-                }
-            });
-        });
+        on_window("pagehide", move |_| page.with_link(PageLink::leave));
     }
 
     fn forward_to_worker(self, origin: &str, message: &JsString) {

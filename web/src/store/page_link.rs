@@ -57,7 +57,7 @@ pub(crate) enum PageContact {
     NoOpener,
 }
 
-/// A port, which is closed with this.
+/// A port, which is closed with this. The page may have taken it without a response so far.
 struct OpenPort {
     port: MessagePort,
     _listener: EventListener,
@@ -65,11 +65,12 @@ struct OpenPort {
 
 impl Drop for OpenPort {
     fn drop(&mut self) {
+        self.port.post_message(&json(&DashboardMessage::Leave));
         self.port.close();
     }
 }
 
-/// The link to a page. Dropping it returns the page to live.
+/// The link to a page. Dropping it ends a hold.
 pub(super) struct PageLink {
     origin: String,
     name: RefCell<String>,
@@ -106,8 +107,7 @@ impl PageLink {
         };
         if MAX_OFFERS <= self.offered.borrow().len() {
             // A page that stands at a breakpoint may yet take one of these, and must then start again.
-            self.offered.take();
-            self.name.replace(super::fresh_key());
+            self.leave();
         }
         let number = self.last_offer.get() + 1;
         self.last_offer.set(number);
@@ -153,11 +153,24 @@ impl PageLink {
             open.port.post_message(&json(message));
         }
     }
+
+    /// Returns the page to live, if the dashboard holds it in the past.
+    pub(super) fn release(&self) {
+        self.send(&DashboardMessage::Seek { position: None, moves: None });
+    }
+
+    /// Ends the link. A later offer begins another.
+    pub(super) fn leave(&self) {
+        self.release();
+        self.linked.take();
+        self.offered.take();
+        self.name.replace(super::fresh_key());
+    }
 }
 
 impl Drop for PageLink {
     fn drop(&mut self) {
-        self.send(&DashboardMessage::Seek { position: None });
+        self.release();
     }
 }
 

@@ -450,6 +450,8 @@ impl Session {
             epoch,
             digest,
             views,
+            left_out: self.left_out_views(),
+            predicted: self.predicted(),
             types: remote.map_or_else(|| types(log), |remote| remote.head.types.clone()),
             streams: if remote.is_some() { 0 } else { log.stream_count() as u64 },
             intake: IntakeState {

@@ -25,6 +25,7 @@ use wasm_bindgen_futures::spawn_local;
 use super::delivery::FailedCommand;
 use super::list::AnyList;
 use super::panic::{catch_panic, last_panic};
+use super::playhead::Playhead;
 use super::queue::{CommandQueue, CommandResult, QueuedCommand};
 use super::store::CommandStore;
 use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
@@ -56,7 +57,7 @@ pub(crate) struct FollowerSession {
     /// The last time at which it was ready or had no problem.
     last_well: Timestamp,
     error: Option<Error>,
-    pub(super) is_in_past: bool,
+    pub(crate) playhead: Playhead,
     pub(super) lists: Vec<Box<dyn AnyList>>,
     connection: Rc<watch::Sender<Connection>>,
     pub(super) pending: watch::Sender<Vec<PendingCommand>>,
@@ -119,7 +120,7 @@ impl FollowerSession {
             has_views: views.is_some(),
             last_well: now(),
             error: None,
-            is_in_past: false,
+            playhead: Playhead::default(),
             lists: Vec::new(),
             connection,
             pending: watch::Sender::default(),
@@ -166,7 +167,7 @@ impl FollowerSession {
         let ClientState { engine, bus, .. } = state;
         let playhead = engine.position();
         change(&mut self.predictions, &mut Ahead { engine, bus, outbox: &mut self.outbox });
-        if self.is_in_past {
+        if !self.playhead.is_live() {
             engine.seek(playhead);
         }
     }
@@ -180,7 +181,7 @@ impl FollowerSession {
         while client.has_news() && self.error.is_none() {
             let (applied, _) = self.outbox.confirmed(&mut state.engine, &mut state.bus, |engine| {
                 let applied = client.apply(engine);
-                if !self.is_in_past {
+                if self.playhead.is_live() {
                     engine.seek(engine.head());
                 }
                 applied
@@ -272,9 +273,7 @@ impl FollowerSession {
             self.predict(state, Predictions::settle);
         }
         let ClientState { engine, unready, .. } = state;
-        if !self.is_in_past {
-            engine.seek(engine.head());
-        }
+        self.playhead.settle(engine);
         // A client that ends while it loads never gets all its events.
         let is_ready = match client.phase() {
             Phase::Closed => self.connection.borrow().is_ready,

@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +100,10 @@ pub struct SessionState {
     pub digest: String,
     /// The views, in the order of their definitions.
     pub views: Vec<ViewSummary>,
+    /// The views of the source that are not among these, since only the code of its page or node can fold them.
+    pub left_out: Vec<String>,
+    /// The positions of the events that a page predicts for its waiting commands.
+    pub predicted: Range<u64>,
     /// The event types, the most frequent first.
     pub types: Vec<TypeCount>,
     /// The number of streams.

@@ -69,7 +69,7 @@ export class Everview<Types extends AppTypes = any> {
   /** For `everview/devtools`. */
   // biome-ignore lint/correctness/noUnusedPrivateClassMembers: it is private only to keep it out of the API
   private get "~parts"() {
-    return [this.#link, this.#client.state.queries.all, this.#client.options.app];
+    return this.#client;
   }
 
   /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */

@@ -5,7 +5,7 @@ import type { Everview } from "./client.js";
 import { DashboardButton } from "./devtools/button.js";
 import { InspectedPage } from "./devtools/inspected-page.js";
 import { DashboardLink } from "./devtools/link.js";
-import { parsed, post, ROUTE, VERSION } from "./devtools/messages.js";
+import { parsed, post, ROUTE, VERSION, WINDOW_NAME } from "./devtools/messages.js";
 
 export interface InspectOptions {
   /** The URL of the dashboard. By default it is `/__everview/`, which the Vite plugin `devtools()` serves. */
@@ -19,7 +19,8 @@ let stopLast: (() => void) | undefined;
 
 /**
  * Adds a button that opens this page's events, views, queries and commands in the dashboard, whose time bar then
- * rewinds the page. Only the origin of that dashboard gets them. Call it only in development.
+ * rewinds the page. While that holds the page in the past, its writes throw `held-in-past`. Only the origin of that
+ * dashboard gets the data. Call it only in development.
  *
  * Returns a function that ends this, as does the next call. Outside a page it does nothing.
  *
@@ -35,9 +36,11 @@ export function inspect(db: Everview, options: InspectOptions = {}): () => void 
   stopLast?.();
   const page = new InspectedPage(db);
   let linked: { name: string; link: DashboardLink; window: Window } | undefined;
-  const button = new DashboardButton(db, () => {
-    if (linked) linked.window.focus();
-    else if (!window.open(url)) console.warn("everview: the browser has blocked the window of the dashboard");
+  const button = new DashboardButton(page, () => {
+    // A dashboard that shows another source is found by its name, and comes back to this page.
+    const shown = linked && !linked.link.isClosed ? linked.window : window.open(url, WINDOW_NAME);
+    if (shown) shown.focus();
+    else console.warn("everview: the browser has blocked the window of the dashboard");
   });
 
   function unlink() {

@@ -30,6 +30,10 @@ impl SessionMode {
         if let Self::Page(copy) = self { Some(copy) } else { None }
     }
 
+    pub(super) fn page_mut(&mut self) -> Option<&mut PageCopy> {
+        if let Self::Page(copy) = self { Some(copy) } else { None }
+    }
+
     pub(super) fn server(&self) -> Option<&FollowedServer> {
         if let Self::Server(server) = self { Some(server) } else { None }
     }

@@ -5,8 +5,10 @@
 //! once it is complete. So a page that reloads never shows as empty. Nothing is stored.
 
 mod recording;
+mod shared_playhead;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use everview_core::{DefineError, Engine, Format, Mapping, MappingError, Position, Reader};
 use everview_protocol::session::Source;
@@ -16,17 +18,22 @@ use everview_sync::devtools::{
 };
 
 use super::{Session, SessionMode};
-use crate::model::inspected::PageReport;
+use crate::model::inspected::{PagePosition, PageReport};
 use crate::model::json_tree::indented;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use crate::worker::saved_session::ReadReport;
 use recording::Recording;
+use shared_playhead::SharedPlayhead;
 
-/// The recorded views of a page, by their names.
+/// The part of a page that is not in the engine.
 #[derive(Debug)]
 pub(super) struct PageCopy {
+    /// The recorded views, by their names.
     recordings: BTreeMap<String, Recording>,
+    playhead: SharedPlayhead,
+    /// The positions of the predicted events.
+    predicted: Range<u64>,
     /// False once the page's messages are about another log, or one of them was refused.
     is_current: bool,
 }
@@ -89,7 +96,12 @@ impl LoadingPage {
         let parsed = definitions::parse(&text)?;
         engine.expect_server_views(&parsed);
         engine.define(&parsed)?;
-        let copy = PageCopy { recordings, is_current: true };
+        let copy = PageCopy {
+            recordings,
+            playhead: SharedPlayhead::default(),
+            predicted: 0..0,
+            is_current: true,
+        };
         // The JSON of an application is a single line, which nobody can edit.
         let definitions = if text.starts_with('{') { indented(&text) } else { text };
         Ok(Self { copy, engine, definitions })
@@ -163,6 +175,27 @@ impl Session {
         )
     }
 
+    /// Returns the position for which the page is to be asked now, if there is one.
+    pub(in crate::worker) fn take_page_seek(&mut self) -> Option<PagePosition> {
+        let copy = self.mode.page_mut().filter(|copy| copy.is_current)?;
+        copy.playhead.take_seek(self.fork_set.current())
+    }
+
+    /// Makes a move in a page's log one of the page too. At its last event, a page is live.
+    pub(super) fn share_playhead(&mut self) {
+        let engine = self.fork_set.root();
+        if let Some(copy) = self.mode.page_mut() {
+            self.is_following = engine.position() == engine.head();
+            copy.playhead.choose((!self.is_following).then(|| engine.position().get()));
+        }
+    }
+
+    /// Returns the positions of a page's predicted events. In a fork, they mean other events.
+    pub(super) fn predicted(&self) -> Range<u64> {
+        let copy = self.mode.page().filter(|_| self.fork_set.current().is_none());
+        copy.map_or(0..0, |copy| copy.predicted.clone())
+    }
+
     fn apply_page_message(
         &mut self,
         origin: &str,
@@ -183,7 +216,7 @@ impl Session {
 
     fn stop_copying(&mut self) {
         self.loading_page = None;
-        if let SessionMode::Page(copy) = &mut self.mode {
+        if let Some(copy) = self.mode.page_mut() {
             copy.is_current = false;
         }
     }
@@ -211,16 +244,24 @@ impl Session {
         if let Some(loaded) = self.loading_page.take() {
             self.open_page(Source::of_page(origin), *loaded);
         }
-        self.mode.page().filter(|copy| copy.is_current).map(|_| PageReport::Current(state))
+        let copy = self.mode.page_mut().filter(|copy| copy.is_current)?;
+        let engine = self.fork_set.root_mut();
+        copy.predicted = state.confirmed.saturating_add(1)..engine.head().next().get();
+        copy.playhead.receive(PagePosition { position: state.position, moves: state.moves });
+        let position = copy.playhead.position();
+        engine.seek(position.map_or(engine.head(), Position::new));
+        self.is_following = position.is_none();
+        Some(PageReport::Current(state))
     }
 
     /// Shows a page's log. If that page has only started again, the playhead, the filter and the
-    /// boards stay, so that a developer sees the same moment with the new code.
+    /// boards stay.
     fn open_page(&mut self, source: Source, loaded: LoadingPage) {
-        let LoadingPage { copy, engine, definitions } = loaded;
+        let LoadingPage { mut copy, engine, definitions } = loaded;
         let is_same = self.source == source;
-        let position = self.fork_set.root().position();
-        let stays = is_same && !self.is_following && position <= engine.head();
+        if let Some(earlier) = self.mode.page().filter(|_| is_same) {
+            copy.playhead = earlier.playhead.restarted();
+        }
         let list = std::mem::take(&mut self.list);
         let boards = if is_same { std::mem::take(&mut self.boards.text) } else { String::new() };
         let forks = Vec::new();
@@ -240,9 +281,6 @@ impl Session {
         if is_same {
             self.list = list;
             self.list.restart();
-        }
-        if stays {
-            self.seek(position.get());
         }
     }
 }

@@ -140,6 +140,7 @@ impl Session {
     fn set_following(&mut self, is_following: bool) {
         if self.fork_set.current().is_none() {
             self.is_following = is_following;
+            self.share_playhead();
         }
     }
 

@@ -8,7 +8,7 @@ use everview_sync::devtools::MAX_MESSAGE_BYTES;
 use wasm_bindgen::{JsCast, JsValue};
 
 use super::{Shell, do_jobs, end_of_slice, flush, with, work};
-use crate::message::{ToPage, ToWorker};
+use crate::message::{PageNews, ToPage, ToWorker};
 
 /// Answers a message of the page.
 pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue) {
@@ -19,6 +19,7 @@ pub(super) fn receive(shell: &Rc<Shell>, message: ToWorker, attachment: JsValue)
             with(shell, |session| session.handle(id, request));
             do_jobs(shell);
             flush(shell);
+            ask_page(shell);
             work(shell);
         }
         ToWorker::Tiles => {
@@ -43,7 +44,16 @@ fn receive_from_page(shell: &Rc<Shell>, origin: &str, message: &js_sys::JsString
     let report = shell.session.borrow_mut().receive_from_page(origin, text);
     flush(shell);
     if let Some(report) = report {
-        shell.port.send(ToPage::Inspected(report));
+        shell.port.send(ToPage::Inspected(PageNews::Report(report)));
     }
+    ask_page(shell);
     work(shell);
+}
+
+/// Asks an inspected page for the position that the user has chosen, if it shows another.
+fn ask_page(shell: &Shell) {
+    let seek = shell.session.borrow_mut().take_page_seek();
+    if let Some(seek) = seek {
+        shell.port.send(ToPage::Inspected(PageNews::Seek(seek)));
+    }
 }

@@ -1,6 +1,6 @@
 //! Submits queued commands to the client, predicts them, and returns their outcomes to the callers.
 
-use everview_core::Command;
+use everview_core::{Command, Engine};
 use everview_driver::now;
 use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase};
 use tokio::sync::oneshot;
@@ -21,8 +21,10 @@ const MAX_STREAM_BYTES: usize = 10_000;
 impl FollowerSession {
     pub(in crate::follow) fn dispatch(
         &mut self,
+        engine: &Engine,
         mut command: Command,
     ) -> Result<oneshot::Receiver<Delivery>> {
+        self.playhead.require_unheld(engine)?;
         if let Some((name, _)) = command.metadata.pop() {
             return Err(Error::Metadata(name));
         }

@@ -91,6 +91,7 @@ impl FollowerSession {
         let mut state = PageState::default();
         state.confirmed = self.outbox.position().get();
         state.position = (engine.position() < engine.head()).then(|| engine.position().get());
+        state.moves = Some(self.playhead.moves());
         state.connection = Some(self.page_connection());
         for pending in self.queue.pending() {
             let mut command = described(&pending.command, pending.time, None);
@@ -98,6 +99,7 @@ impl FollowerSession {
             let shown = self.outbox.pending().find(|it| it.command.idempotency_key == *key);
             match shown.map(|it| &it.prediction) {
                 Some(Ok(Outcome::Accepted { positions, .. })) => {
+                    command.position = positions.first().map(|first| first.get());
                     let events = positions.iter().filter_map(|it| engine.log().get(*it));
                     command.shown_as = events.map(|event| event.event_type.into()).collect();
                 }

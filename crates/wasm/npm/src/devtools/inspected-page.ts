@@ -3,15 +3,16 @@
 import { exactJson } from "../app/exact-json.js";
 import type { App } from "../app.js";
 import { coded } from "../border.js";
-import type { Everview, SendOptions } from "../client.js";
+import type { Everview } from "../client.js";
 import { newId } from "../events.js";
 import type { PendingCommand } from "../messages/offline-state.js";
 import { withTexts } from "../messages/table.js";
+import type { ClientParts } from "../page/client-parts.js";
 import type { EngineLink } from "../page/engine-link.js";
 import type { LiveQueries } from "../query/live-queries.js";
+import { Interceptor } from "./interceptor.js";
 import type { PageCommand, PageMessage } from "./messages.js";
-
-type Parts = [engine: EngineLink, queries: LiveQueries["all"], app: App | undefined];
+import { PagePlayhead } from "./playhead.js";
 
 /** The position of the last confirmed event of a log, and the lines of the events after it. */
 export interface LogEnd {
@@ -31,44 +32,56 @@ export class InspectedPage {
   readonly db: Everview;
   readonly engine: EngineLink;
   readonly app: App | undefined;
+  readonly playhead: PagePlayhead;
   #queries: LiveQueries["all"];
+  #interceptor = new Interceptor();
   /** The commands whose `send` has thrown. `db.rejected` has only those for which nobody waited. */
   #failures: (Command & { reason: string })[] = [];
   #status: string | undefined;
   #sinceMs: number | undefined;
-  #unsubscribe: (() => void) | undefined;
+  #unsubscribe: () => void;
 
   constructor(db: Everview) {
-    const parts: Parts | undefined = Object(db)["~parts"];
+    const parts: ClientParts | undefined = Object(db)["~parts"];
     if (!parts) throw coded("argument-invalid", `expected the awaited result of \`Everview.open\`, found ${db}`);
     this.db = db;
-    [this.engine, this.#queries, this.app] = parts;
+    this.engine = parts.link;
+    this.app = parts.options.app;
+    this.#queries = parts.state.queries.all;
     this.#status = db.connection?.status;
     this.#unsubscribe = db.subscribe(() => {
       if (this.#status !== db.connection?.status) this.#sinceMs = Date.now();
       this.#status = db.connection?.status;
     });
-    this.#watchFailures();
+    this.#watchFailures(parts);
+    this.playhead = new PagePlayhead(db, parts, this.#interceptor);
   }
 
   /** Returns all that is not in the log. */
   state({ confirmed, predicted }: LogEnd): PageMessage {
     const { isLive, position, connection, pending, rejected } = this.db;
     const events: { id: string; type: string }[] = predicted.map((line) => JSON.parse(line));
-    const shownAs = (key: string) =>
-      events.filter(({ id }) => COMMAND_EVENT_ID.exec(id)?.[1] === key).map(({ type }) => type);
+    const prediction = (key: string) => {
+      const isOwn = ({ id }: { id: string }) => COMMAND_EVENT_ID.exec(id)?.[1] === key;
+      const first = events.findIndex(isOwn);
+      return {
+        position: first < 0 ? undefined : confirmed + first + 1,
+        shownAs: events.filter(isOwn).map(({ type }) => type),
+      };
+    };
     const failures = this.#failures.filter(({ key }) => !rejected.some((command) => command.key === key));
     return {
       type: "state",
       confirmed,
       position: isLive ? undefined : position,
+      moves: this.playhead.moves,
       connection: connection && {
         status: connection.status,
         node: connection.node,
         problem: connection.problem,
         sinceMs: this.#sinceMs,
       },
-      pending: pending.map((command) => ({ ...described(command, command.rejection), shownAs: shownAs(command.key) })),
+      pending: pending.map((command) => ({ ...described(command, command.rejection), ...prediction(command.key) })),
       rejected: [...rejected, ...failures]
         .sort((one, other) => one.time - other.time)
         .map((command) => described(command, command.reason)),
@@ -92,26 +105,24 @@ export class InspectedPage {
   }
 
   close(): void {
-    // A later `inspect` may have its own `send` there by now.
-    if (this.#unsubscribe) Reflect.deleteProperty(this.db, "send");
-    this.#unsubscribe?.();
-    this.#unsubscribe = undefined;
+    this.#interceptor.close();
+    this.#unsubscribe();
   }
 
-  /** Wraps `send` from outside, so that production bundles need no code for this. */
-  #watchFailures(): void {
-    const send = this.db.send.bind(this.db) as (...values: unknown[]) => Promise<unknown>;
-    const value = (type: string, stream: string, data?: unknown, options: SendOptions = {}) => {
+  #watchFailures({ commands }: ClientParts): void {
+    this.#interceptor.wrap(commands, "send", (send) => async (type, stream, data, options) => {
       const key = options.key ?? newId();
       const time = Date.now();
-      return send(type, stream, data, { ...options, key }).catch((error) => {
-        const failure = { key, type, stream, data, time, reason: String(error?.reason ?? error?.message ?? error) };
+      try {
+        return await send(type, stream, data, { ...options, key });
+      } catch (error) {
+        const { code, reason, message } = Object(error);
+        const failure = { key, type, stream, data, time, reason: String(reason ?? message ?? error) };
         const others = this.#failures.filter((command) => command.key !== key);
-        if (error?.code !== "aborted") this.#failures = [...others, failure].slice(-MAX_FAILURES);
+        if (code !== "aborted") this.#failures = [...others, failure].slice(-MAX_FAILURES);
         throw error;
-      });
-    };
-    Object.defineProperty(this.db, "send", { value, configurable: true, writable: true });
+      }
+    });
   }
 }
 

@@ -25,8 +25,12 @@ export class DashboardLink {
     });
     this.#unsubscribe = page.db.subscribe(() => this.update());
     port.onmessage = ({ data }) => void this.#carryOut(parsed(data)).catch(warn);
-    this.#goLive();
     this.update();
+  }
+
+  /** True once either side has ended it. */
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Sends what has changed. Calls during an update cause one more. */
@@ -39,7 +43,8 @@ export class DashboardLink {
     this.#isClosed = true;
     this.#unsubscribe();
     this.#port.close();
-    this.#goLive();
+    // Only a closed `Everview` cannot seek, and its rows stay as they are.
+    this.#page.playhead.request("live").catch(() => undefined);
     this.update();
   }
 
@@ -76,18 +81,20 @@ export class DashboardLink {
     this.#last = text;
   }
 
-  async #carryOut({ type, position, key }: Record<string, unknown>): Promise<void> {
-    if (type === "seek") await this.#page.db.seek(typeof position === "number" ? position : "live");
-    else if (type === "withdraw" && typeof key === "string") await this.#page.withdraw(key);
-    else return;
-    this.#last = "";
-    this.update();
+  async #carryOut({ type, position, moves, key }: Record<string, unknown>): Promise<void> {
+    if (type === "leave") return this.close();
+    try {
+      if (type === "seek") await this.#page.playhead.request(asNumber(position) ?? "live", asNumber(moves));
+      if (type === "withdraw" && typeof key === "string") await this.#page.withdraw(key);
+    } finally {
+      this.#last = "";
+      this.update();
+    }
   }
+}
 
-  #goLive(): void {
-    // Only a closed `Everview` cannot seek, and its rows stay as they are.
-    if (!this.#page.db.isLive) this.#page.db.seek("live").catch(() => undefined);
-  }
+function asNumber(value: unknown): number | undefined {
+  return typeof value === "number" ? value : undefined;
 }
 
 function warn(error: Error): void {

@@ -4,6 +4,8 @@ export const VERSION = 1;
 
 export const ROUTE = "#/streams?src=page:";
 
+export const WINDOW_NAME = "everview-dashboard";
+
 export interface RecordedView {
   name: string;
   key: string[];
@@ -30,6 +32,7 @@ export interface PageCommand {
   stream: string;
   data: string;
   timeMs: number;
+  position?: number | undefined;
   shownAs?: string[];
   reason: string | undefined;
 }
@@ -50,6 +53,7 @@ export type PageMessage =
       type: "state";
       confirmed: number;
       position: number | undefined;
+      moves: number;
       connection: object | undefined;
       pending: PageCommand[];
       rejected: PageCommand[];

@@ -136,10 +136,15 @@ impl Session {
         if server.copy.node_views.is_empty() { self.take_over() } else { self.end_deferring() }
     }
 
-    /// Lets the engine answer although it lacks some views, since forks and the user's own views exist only here.
+    /// Returns the views that only the node can compute.
+    pub(in crate::worker::session) fn node_views(&self) -> &[String] {
+        self.mode.server().map_or(&[], |server| &server.copy.node_views)
+    }
+
+    /// Lets the engine answer although it lacks some views, since the user's own views exist only here.
     pub(in crate::worker::session) fn take_over_partly(&mut self) {
-        let views = self.mode.server().map(|server| server.copy.node_views.clone());
-        self.report_missing_views(&views.unwrap_or_default());
+        let views = self.node_views().to_vec();
+        self.report_missing_views(&views);
         self.take_over();
     }
 

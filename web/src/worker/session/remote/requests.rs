@@ -150,10 +150,13 @@ impl Session {
 
     /// Prepares the engine for a request that the node cannot answer. The tab has the log, but not all views.
     fn prepare_engine(&mut self, request: &Request, position: u64) {
-        if matches!(request, Request::Fork(_) | Request::Define { .. }) {
-            self.take_over_partly();
-        } else {
-            self.fork_set.root_mut().seek(everview_core::Position::new(position));
+        match request {
+            // A fork names the views that it leaves out for as long as it is shown.
+            Request::Fork(_) => self.take_over(),
+            Request::Define { .. } => self.take_over_partly(),
+            _ => {
+                self.fork_set.root_mut().seek(everview_core::Position::new(position));
+            }
         }
     }
 
