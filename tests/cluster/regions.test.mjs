@@ -188,15 +188,91 @@ test("a long list says how many conflicts there are, and a resolution reaches bo
     [earlier.region, earlier.type, earlier.data, later.region, later.type],
     [1, "Deposited", { cents: 5 }, 2, "Closed"],
   );
-  const resolve = async (conflict) =>
-    (await one.ask(`/conflicts/resolve?conflict=${conflict}`, { method: "POST" })).status;
+  const statusOf = async (conflict) => (await resolve(one, conflict)).status;
   assert.deepEqual(
-    [await resolve(id), await resolve(id), await resolve("1.1-2.2"), await resolve("x")],
-    [204, 204, 404, 404],
+    [await statusOf(id), await statusOf(id), await statusOf("1.1-2.2"), await statusOf("x")],
+    [204, 409, 404, 404],
   );
   await until("the other region knows", async () => (await metric(two, "open_conflicts")) === 1_200);
   assert.equal((await conflictsOf(two)).conflicts[0].resolved.resolution, "accepted");
   assert.notEqual((await conflictsOf(two, "?open=true&limit=1")).conflicts[0].id, id);
+});
+
+const accept = (node, query) => node.ask(`/conflicts/accept?${query}`, { method: "POST" });
+
+/** Accepts a conflict, or corrects it by a command with a type, a stream and the text of its data. */
+function resolve(node, id, { type, stream, body } = {}) {
+  const correction = type ? `&command=${type}&stream=${stream}` : "";
+  return node.ask(`/conflicts/resolve?conflict=${id}${correction}`, { method: "POST", body });
+}
+
+/** Has each region make deposits to a stream while they are apart, and returns the conflicts of that stream. */
+async function depositApart(regions, stream, times = 1) {
+  regions.unplug(true);
+  for (const { nodes } of regions.both) await command(nodes[0], "Deposit", stream, { cents: 1, times });
+  regions.unplug(false);
+  await converged(regions);
+  return (await conflictsOf(regions.nodes[0])).conflicts.filter(({ later }) => later.stream === stream);
+}
+
+test("a conflict is resolved once, whichever nodes of both regions try at the same time", async (context) => {
+  const regions = await started(context, 2);
+  const { nodes } = regions;
+  for (const stream of ["account-1", "account-2", "account-3"]) {
+    const [{ id }] = await depositApart(regions, stream);
+    const before = (await eventsOf(nodes[0])).length;
+    const refund = (node, at) => resolve(node, id, { type: "Deposit", stream, body: `{"cents":${" ".repeat(at)}10}` });
+
+    const responses = await Promise.all([...nodes.map(refund), ...nodes.map((node) => resolve(node, id))]);
+
+    const codes = responses.map(({ status, code }) => code ?? status);
+    assert.deepEqual(codes.toSorted(), [204, ...Array(7).fill("conflict-resolved")]);
+    await converged(regions);
+    const written = (await eventsOf(nodes[3])).slice(before).map(({ type }) => type);
+    const refunds = codes.indexOf(204) < nodes.length ? ["Deposited"] : [];
+    assert.deepEqual(written, [...refunds, "everview.ConflictResolved"]);
+  }
+});
+
+test("a correction that fails leaves its conflict open, and one that succeeds ends it for good", async (context) => {
+  const regions = await started(context, 0);
+  const [one, two] = regions.nodes;
+  const stream = "account-1";
+  const [{ id, rows, positions }] = await depositApart(regions, stream);
+  assert.deepEqual(rows[0], { view: "accounts", key: stream, cells: { subject: stream, cents: 2 } });
+  assert.deepEqual(positions, [1, 2]);
+  const withdraw = (node) => resolve(node, id, { type: "Withdraw", stream, body: '{"cents":5}' });
+
+  const withoutStream = await one.ask(`/conflicts/resolve?conflict=${id}&command=Withdraw`, { body: { cents: 1 } });
+  const rejected = await withdraw(two);
+  regions.unplug(true);
+  const apart = await resolve(two, id);
+  regions.unplug(false);
+  assert.deepEqual(
+    [withoutStream.code, rejected.reason, apart.code, (await eventsOf(one)).length, (await eventsOf(two)).length],
+    ["stream-missing", "too little", "region-unavailable", 2, 2],
+  );
+
+  await command(one, "Deposit", stream, { cents: 10 });
+  assert.equal((await withdraw(two)).status, 204);
+  await converged(regions);
+  for (const node of [one, two]) {
+    await node.kill().then(() => node.start());
+    const { code, detail } = await withdraw(node);
+    assert.deepEqual(
+      [code, detail],
+      ["conflict-resolved", "the conflict is already resolved: corrected with Withdraw"],
+    );
+    assert.deepEqual(await rowsOf(node, "accounts"), [{ subject: stream, cents: 7 }]);
+  }
+
+  const [{ open_in_stream }] = await depositApart(regions, "account-2", 3);
+  await depositApart(regions, "account-3");
+  const statuses = [];
+  for (const query of ["account-2&at_most=4", "account-2&at_most=5", "account-2", "account-9"]) {
+    statuses.push((await accept(two, `stream=${query}`)).status);
+  }
+  assert.deepEqual([open_in_stream, statuses, (await conflictsOf(one)).open], [5, [412, 204, 409, 404], 1]);
 });
 
 /** Books a seat for Ann in one region and then for Ben in the other, while these are apart. */
@@ -270,6 +346,22 @@ test("the manual's reaction goes by who holds a seat in the end", async (context
   await until("a conflict is resolved", async () => (await conflictsOf(two)).conflicts.some((it) => it.resolved));
   await converged(regions);
   assert.deepEqual(await holders(two), ["freed Ben", "rebooked Ann"]);
+});
+
+test("a reaction sends no command for a conflict that an operator has resolved", async (context) => {
+  const app = SEATS.replace("c.is_open AND ", "");
+  const regions = await started(context, 0, { app, options: ["--reactions-in", 2] });
+  const [one, two] = regions.nodes;
+  await two.ask("/reactions/pause?reaction=cancel_later", { method: "POST" });
+  await bookTwice(regions, "seat-7");
+  await until("the job waits", async () => (await rowsOf(two, "double_bookings")).length === 1);
+  const { id } = await until("the conflict is found", async () => (await conflictsOf(one)).conflicts[0]);
+
+  assert.equal((await resolve(one, id)).status, 204);
+  await two.ask("/reactions/resume?reaction=cancel_later", { method: "POST" });
+
+  await until("the job is done", async () => (await two.ask("/reactions")).reactions[0].done === 1);
+  assert.deepEqual(await holders(two), ["seat-7 Ann", "seat-7 Ben"]);
 });
 
 test("a reaction accepts an outcome", async (context) => {

@@ -52,12 +52,13 @@ test("an operator accepts one conflict between real regions, and corrects anothe
     await expect(row("seats: 7")).toContainText("In holder, booking-2 has overwritten booking-1.");
     await expect(row("account-1")).toContainText(/Withdrawn.*region 1.*Withdrawn.*region 2.*Both events count/);
     await row("account-1").getByRole("button", { name: "Correct…" }).click();
-    await page.getByLabel("Command", { exact: true }).selectOption("Withdraw");
-    await page.getByLabel("Data, as JSON").fill('{"cents": 60}');
+    await page.getByRole("button", { name: "Withdraw", exact: true }).click();
+    await page.getByLabel("Data", { exact: true }).fill('{"cents": 60}');
     await page.getByRole("button", { name: "Send and resolve" }).click();
-    await expect(page.getByText(/The command was not accepted: .*too little/)).toBeVisible();
+    await expect(page.getByText(/The command was rejected: too little/)).toBeVisible();
     expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
-    await page.getByLabel("Command", { exact: true }).selectOption("Deposit");
+    await page.getByRole("button", { name: "Deposit", exact: true }).click();
+    await page.getByLabel("Data", { exact: true }).fill('{"cents": 60}');
     await page.getByRole("button", { name: "Send and resolve" }).click();
     await row("seats: 7").getByRole("button", { name: "Accept" }).click();
 

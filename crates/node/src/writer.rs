@@ -137,6 +137,9 @@ pub(crate) struct DispatchRequest {
     pub(crate) ticket: Option<Arc<AdmissionTicket>>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
     pub(crate) row: Option<NeededRow>,
+    /// The events that resolve the conflicts which the command corrects. They join its transaction if it is
+    /// accepted. If the log has one of their ids, it is refused with [`WriteError::ConflictResolved`].
+    pub(crate) resolutions: Vec<(NewEvent, String)>,
     /// The time of the command by a program's clock, or once it waits for a long range, which may depend on it.
     pub(crate) time: OnceLock<Timestamp>,
     /// Receives all issues if a schema refuses the data. The public error has room for only one.
@@ -153,6 +156,7 @@ impl DispatchRequest {
             slice: None,
             ticket: None,
             row: None,
+            resolutions: Vec::new(),
             time: OnceLock::new(),
             issues: Arc::default(),
         }

@@ -12,7 +12,7 @@ import { Postgres } from "../stores.mjs";
 const untilStatusHas = (node, field) =>
   until(`the status has ${field}`, async () => (await node.ask("/status"))[field]);
 
-/** Two regions have a conflict, and then get different definitions. */
+/** Two regions have conflicts, and then get different definitions. */
 async function regionsDisagree(context) {
   const regions = new Regions();
   context.after(() => regions.end());
@@ -20,12 +20,15 @@ async function regionsDisagree(context) {
   const [node, other] = nodes;
   await node.append("order-1", "1", { city: "Bern" });
   await other.append("order-1", "2", { city: "Graz" });
+  await node.append("order-2", "3", { city: "Bern" });
+  await other.append("order-2", "4", { city: "Graz" });
   regions.unplug(false);
-  const { id } = await until("the conflict is found", async () => (await node.ask("/conflicts")).conflicts[0]);
+  const { id } = await until("the conflicts are found", async () => (await node.ask("/conflicts")).conflicts[1]);
   const { text } = await other.ask("/definitions");
   await other.ask("/definitions", { method: "PUT", body: text.replace('"1"', '"2"') });
   await untilStatusHas(node, "region_difference");
-  return { node, examples: { "POST /conflicts/resolve": { conflict: [id] } } };
+  const examples = { "POST /conflicts/resolve": { conflict: [id] }, "POST /conflicts/accept": { stream: ["order-2"] } };
+  return { node, examples };
 }
 
 /** A node starts with a file that a request has replaced. */
@@ -58,4 +61,10 @@ async function zoneIsLost(context) {
 export const FAILURES = [regionsDisagree, releaseIsRolledBack, zoneIsLost];
 
 /** The operations that report or resolve these failures. */
-export const FAILURE_OPERATIONS = ["GET /status", "GET /cluster", "GET /conflicts", "POST /conflicts/resolve"];
+export const FAILURE_OPERATIONS = [
+  "GET /status",
+  "GET /cluster",
+  "GET /conflicts",
+  "POST /conflicts/resolve",
+  "POST /conflicts/accept",
+];

@@ -160,6 +160,7 @@ impl RequiredPermission {
                 | "/cluster/leader"
                 | "/cluster/remove"
                 | "/compactions/dry-run"
+                | "/conflicts/accept"
                 | "/conflicts/resolve"
                 | "/reactions/pause"
                 | "/reactions/resume"

@@ -269,6 +269,7 @@ impl From<WriteError> for Problem {
             WriteError::BreaksView(broken) => Self::of_broken_view(*broken, detail),
             WriteError::ViewsFull(_) => Self::of_full_views(detail),
             WriteError::SourceTable(_) => Self::new(StatusCode::CONFLICT, "source-table", detail),
+            WriteError::ConflictResolved => Self::new(StatusCode::CONFLICT, "conflict-resolved", detail),
             WriteError::TwoRegions(_) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "two-regions", detail)
             }

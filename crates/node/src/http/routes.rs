@@ -96,6 +96,7 @@ pub(super) fn interface() -> OpenApiRouter<RouteState> {
         .routes(routes!(status::history))
         .routes(routes!(conflicts::conflicts))
         .routes(routes!(conflicts::resolve_conflict))
+        .routes(routes!(conflicts::accept_conflicts))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))
         .routes(routes!(state::traffic))

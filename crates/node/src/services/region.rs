@@ -11,6 +11,7 @@
 //! - `duplicates` decides which event counts if both regions have accepted one id or key.
 //! - `concurrency` finds the events that did not know of each other, and `conflicts` keeps track of them.
 //! - `conflict_events` writes the events by which views get conflicts as rows, and by which these end.
+//! - `resolution` ends each conflict once, and `deciding_region` has one region do that for both.
 //! - `erasures` carries an erasure to the other region.
 //! - `comparison` tells how far the regions are apart, and whether they agree.
 //! - `watch` runs these on every node, and `listing` reports them.
@@ -21,7 +22,7 @@
 //!   stored: after a start, or if either log may have lost events, all are fetched again, including
 //!   this region's own.
 //! - Conflicts follow from the stamps and the definitions alone, so both regions find the same ones
-//!   without asking each other. Only their resolution has to be an event.
+//!   without asking each other. Only their resolution has to be an event, which one of them decides.
 //! - An event that is more than five minutes ahead of the local clock holds up the exchange.
 //! - An event that the log can never accept, such as one of an erased subject, is left out and
 //!   counted, so that it does not block those after it.
@@ -30,10 +31,12 @@ mod comparison;
 mod concurrency;
 mod conflict_events;
 mod conflicts;
+mod deciding_region;
 mod duplicates;
 mod erasures;
 mod exchange;
 mod listing;
+mod resolution;
 mod stamps;
 mod watch;
 
@@ -44,13 +47,13 @@ use everview_sync::wire::EventStamp;
 use crate::log::EventLog;
 use crate::platform::logging;
 use crate::writer::NodeLog;
-pub(crate) use conflict_events::{
-    ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError, check_not_of_conflicts,
-};
+pub(crate) use conflict_events::{ACCEPT_COMMAND, CONFLICT_COLUMN, check_not_of_conflicts};
+pub(crate) use deciding_region::{FORWARDED_HEADER, ForwardedRequest, PeerResponse};
 #[doc(hidden)]
 pub use erasures::OTHER_REGION;
 pub(crate) use exchange::RegionExchange;
 pub(crate) use listing::ConflictList;
+pub(crate) use resolution::{OpenConflicts, Resolution, ResolveError};
 pub(crate) use watch::{RegionState, RegionSummary};
 
 /// The settings of a node in one of two regions, for `Server::region`.
@@ -82,7 +85,7 @@ pub struct Region {
     #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "number"))]
     pub(crate) peer_certificate: Option<Vec<PathBuf>>,
 
-    /// The region that does the work of reactions; the nodes of both name the same one
+    /// The region that does the work of reactions and resolves conflicts; the nodes of both name the same one
     #[cfg_attr(feature = "clap", arg(long, value_name = "NUMBER", requires = "number"))]
     pub(crate) reactions_in: Option<u8>,
 }
@@ -111,7 +114,8 @@ impl Region {
         Self { peer_certificate: Some(vec![certificate.into(), key.into()]), ..self }
     }
 
-    /// Names the region that does the work of reactions. The nodes of both name the same one.
+    /// Names the region that does the work of reactions and resolves conflicts. The nodes of both name
+    /// the same one.
     pub fn reactions_in(self, number: u8) -> Self {
         Self { reactions_in: Some(number), ..self }
     }

@@ -91,6 +91,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             let found = group.version(&command.stream, self.log.as_mut())?;
             return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
+        let resolutions = self.new_resolutions(group, dispatch)?;
         let folded = self.fold_ahead(group, dispatch);
         self.views.check_upcasters().map_err(CommandHalt::NotYet)?;
         folded?;
@@ -114,6 +115,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let outcome = bus.dispatch(&mut store, epoch, now, &completed);
         let failure =
             store.failure.take().or(self.views.check_upcasters().err().map(CommandHalt::NotYet));
+        if matches!(outcome, Ok(Outcome::Accepted { .. })) {
+            for crate::log::Draft { event, json, version } in resolutions {
+                group.add(event, json, version);
+            }
+        }
         self.close_transaction(group, start)?;
         match failure {
             // The command was decided without some events, rows or receipts, so neither its events nor its
@@ -127,6 +133,25 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 (error, _) => error.into(),
             }),
         }
+    }
+
+    /// Returns the events that resolve the conflicts of a correction, unless one of these is resolved.
+    fn new_resolutions(
+        &mut self,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
+    ) -> Result<Vec<crate::log::Draft>, WriteError> {
+        let log = self.log.as_mut();
+        let mut drafts = Vec::new();
+        for (event, json) in dispatch.resolutions.iter().cloned() {
+            let NewEvent { source, id, subject, .. } = &event;
+            if group.find(source, id).is_some() || log.find(source, id)?.is_some() {
+                return Err(WriteError::ConflictResolved);
+            }
+            let version = group.version(subject, log)? + 1;
+            drafts.push(crate::log::Draft { event, json, version });
+        }
+        Ok(drafts)
     }
 
     /// Returns the original outcome of a command without asking its rules, which may be others by now.

@@ -115,6 +115,10 @@ pub enum WriteError {
     /// A command does this, which needs one order of all events.
     #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
     TwoRegions(&'static str),
+    /// Somebody else has resolved a conflict between regions first.
+    #[doc(hidden)]
+    #[error("the conflict is already resolved")]
+    ConflictResolved,
     /// The views have not folded the latest events, which may change the permissions of an end user or
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]

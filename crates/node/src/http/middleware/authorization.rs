@@ -299,7 +299,8 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| value.trim())
 }
 
-fn credential(headers: &HeaderMap) -> Option<&str> {
+/// Returns the key or token of a request.
+pub(crate) fn credential(headers: &HeaderMap) -> Option<&str> {
     // In HTTP/2, each cookie may be a header of its own.
     let cookies = header_texts(headers, header::COOKIE).flat_map(|cookies| cookies.split(';'));
     let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));

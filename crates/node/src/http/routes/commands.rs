@@ -168,12 +168,15 @@ pub(crate) async fn dispatch(
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
             Ok(Json(AcceptedCommand { outcome: "accepted", positions, version }))
         }
-        Outcome::Rejected(reason) => {
-            let RejectionReason { message, typed, .. } = RejectionReason::split(&reason);
-            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", message)
-                .with("outcome", "rejected")
-                .with("reason", message)
-                .with_rejection(typed))
-        }
+        Outcome::Rejected(reason) => Err(rejection(&reason)),
     }
+}
+
+/// Returns the error for a command that its decider has rejected.
+pub(super) fn rejection(reason: &str) -> Problem {
+    let RejectionReason { message, typed, .. } = RejectionReason::split(reason);
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", message)
+        .with("outcome", "rejected")
+        .with("reason", message)
+        .with_rejection(typed)
 }

@@ -23,8 +23,10 @@ use crate::log::LogError;
 use crate::platform::clock;
 use crate::platform::quoting::quoted;
 use crate::services::Services;
-use crate::services::region::{ACCEPT_COMMAND, CONFLICT_COLUMN, Resolution, ResolveError};
-use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
+use crate::services::region::{
+    ACCEPT_COMMAND, CONFLICT_COLUMN, OpenConflicts, Resolution, ResolveError,
+};
+use crate::writer::{DispatchRequest, NeededRow, WriteError};
 
 /// The name that the events of a reaction's command have as their cause.
 const IDENTITY: &str = "$reaction";
@@ -142,8 +144,24 @@ impl DueJob {
         if command_type == ACCEPT_COMMAND && sender.services.node.region.is_some() {
             return AttemptResult::Done;
         }
-        let row = Some(self.needed_row());
-        self.send(&sender.services, &command_type, self.stream(), self.row_json.clone(), row).await
+        let services = &*sender.services;
+        let open = match self.open_conflict(services).await {
+            Some(Ok(open)) => Some(open),
+            // An operator or another reaction was first. Several rows of this one may name one conflict.
+            Some(Err(ResolveError::Resolved(other))) if other != self.resolution() => {
+                return AttemptResult::Done;
+            }
+            Some(Err(error @ ResolveError::Views(_))) => return failed(&error, true),
+            _ => None,
+        };
+        let dispatch = self.dispatch(&command_type, self.stream(), self.row_json.clone());
+        let dispatch = DispatchRequest { row: Some(self.needed_row()), ..dispatch };
+        self.summary = Some(NOT_ACCEPTED.into());
+        let decided = match open {
+            Some(open) => services.correct(&open, &self.resolution(), dispatch).await,
+            None => services.node.writer.decide(dispatch).await,
+        };
+        decided.map_or_else(Into::into, Into::into)
     }
 
     /// Calls the receiver, and then sends the command with its response.
@@ -171,7 +189,9 @@ impl DueJob {
         };
         // The receiver has acted, so the rules must learn of it even if the row has left.
         let stream = request.stream.or_else(|| self.stream());
-        let sent = self.send(services, &reply.command_type, stream, reply.data.clone(), None).await;
+        let dispatch = self.dispatch(&reply.command_type, stream, reply.data.clone());
+        self.summary = Some(NOT_ACCEPTED.into());
+        let sent = services.node.writer.decide(dispatch).await.map_or_else(Into::into, Into::into);
         Ok(match (sent, &self.reply.insert(reply).failure) {
             (AttemptResult::Done, Some(reason)) => {
                 self.summary = Some("the request has failed".into());
@@ -181,26 +201,43 @@ impl DueJob {
         })
     }
 
-    /// Resolves the conflict between regions that the row names, now that its job is done.
+    /// Resolves the conflict between regions that the row names, unless the job's command has done so.
     async fn resolve_conflict(&self, services: &Services) -> AttemptResult {
-        let command = match &self.reaction.action {
+        match self.open_conflict(services).await {
+            None if self.command_type().is_some_and(|it| it == ACCEPT_COMMAND) => {
+                let lacks = format!(
+                    "expected the id of a conflict in a column `{CONFLICT_COLUMN}`, found no such column"
+                );
+                failed(&lacks, false)
+            }
+            None | Some(Err(ResolveError::Resolved(_))) => AttemptResult::Done,
+            Some(Err(error)) => failed(&error, true),
+            Some(Ok(open)) => match services.resolve(&open, &self.resolution()).await {
+                Ok(()) | Err(WriteError::ConflictResolved) => AttemptResult::Done,
+                Err(error) => error.into(),
+            },
+        }
+    }
+
+    /// Looks up the conflict between regions that the row names, if it names one.
+    async fn open_conflict(
+        &self,
+        services: &Services,
+    ) -> Option<Result<OpenConflicts, ResolveError>> {
+        let at = self.columns.all.names().iter().position(|it| it == CONFLICT_COLUMN)?;
+        Some(services.open_conflict(&self.row[at].to_string()).await)
+    }
+
+    fn command_type(&self) -> Option<&String> {
+        match &self.reaction.action {
             ReactionAction::Command { command_type, .. } => Some(command_type),
             ReactionAction::Post(_) => self.reaction.webhook.on_response.as_ref(),
-        };
-        let accepts = command.is_some_and(|it| it == ACCEPT_COMMAND);
-        let Some(at) = self.columns.all.names().iter().position(|it| it == CONFLICT_COLUMN) else {
-            let lacks = format!(
-                "expected the id of a conflict in a column `{CONFLICT_COLUMN}`, found no such column"
-            );
-            return if accepts { failed(&lacks, false) } else { AttemptResult::Done };
-        };
-        let by = Some(format!("{IDENTITY} {}", self.reaction.name));
-        let resolution = Resolution::new(command.filter(|_| !accepts).cloned(), by);
-        match services.resolve_conflict(&self.row[at].to_string(), resolution).await {
-            Ok(()) => AttemptResult::Done,
-            Err(ResolveError::Write(error)) => error.into(),
-            Err(error) => failed(&error, true),
         }
+    }
+
+    fn resolution(&self) -> Resolution {
+        let command = self.command_type().filter(|it| *it != ACCEPT_COMMAND);
+        Resolution::new(command.cloned(), Some(format!("{IDENTITY} {}", self.reaction.name)))
     }
 
     /// Returns the stream that the row at the head has for commands.
@@ -214,15 +251,13 @@ impl DueJob {
         NeededRow { view: self.reaction.view.clone(), key: Arc::clone(&self.key), cells }
     }
 
-    /// Sends a command. All commands of this work have one idempotency key, so only one happens.
-    async fn send(
-        &mut self,
-        services: &Services,
+    /// Returns the request for a command. All commands of this work have one idempotency key, so only one happens.
+    fn dispatch(
+        &self,
         command_type: &str,
         stream: Option<String>,
         data: String,
-        row: Option<NeededRow>,
-    ) -> AttemptResult {
+    ) -> DispatchRequest {
         let command = Command {
             command_type: command_type.into(),
             stream: stream.unwrap_or_default(),
@@ -233,10 +268,7 @@ impl DueJob {
         };
         let command =
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
-        let precondition = Precondition::default();
-        let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(command) };
-        self.summary = Some(NOT_ACCEPTED.into());
-        services.node.writer.decide(dispatch).await.map_or_else(Into::into, Into::into)
+        DispatchRequest::new(command)
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
@@ -411,6 +443,7 @@ impl From<WriteError> for AttemptResult {
             WriteError::Command(DispatchError::KeyReused { .. }) => Self::Done,
             WriteError::RowStale(stale) => Self::Stale(stale.clone()),
             WriteError::Precondition { .. }
+            | WriteError::ConflictResolved
             | WriteError::ViewsLate
             | WriteError::RulesLate
             | WriteError::LongRange(_)

@@ -18,6 +18,9 @@ use everview_sync::wire::EventStamp;
 use super::stamps::{StampId, StampedEvents};
 use crate::log::OWN_SOURCE;
 
+/// The most rows that are shown with a conflict.
+const MAX_SHARED_ROWS: usize = 4;
+
 /// What became of the earlier of two concurrent events, from the least to the most serious.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ConflictOutcome {
@@ -41,6 +44,8 @@ pub(super) struct ConflictEffect {
     /// A view, and a key as text.
     pub(super) row: Option<(String, String)>,
     pub(super) outcome: ConflictOutcome,
+    /// Some rows that both events wrote, by view and key, even if they only added to them.
+    pub(super) shared_rows: Vec<(String, Key)>,
 }
 
 /// An event, and the first one of the other region that it had not seen in one of its places.
@@ -245,10 +250,20 @@ impl ComparedEvents {
         let effects = later.writes.iter().filter_map(|(row, writes)| {
             let before = earlier.writes.get(row).filter(|before| writes.clashes_with(before))?;
             let (view, key) = &self.rows[*row];
-            let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
-            Some((writes.outcome_after(before), (view.clone(), key)))
+            Some((writes.outcome_after(before), (view.clone(), key_text(key))))
         });
         let (outcome, row) = effects.max().unzip();
-        ConflictEffect { row, outcome: outcome.unwrap_or_default() }
+        let shared = later.writes.keys().filter(|row| earlier.writes.contains_key(row));
+        let mut shared: Vec<_> = shared.map(|row| &self.rows[*row]).collect();
+        // The row of the outcome comes first.
+        shared.sort_by_key(|(view, key)| {
+            row.as_ref().is_none_or(|(own, text)| own != view || *text != key_text(key))
+        });
+        let shared_rows = shared.into_iter().take(MAX_SHARED_ROWS).cloned().collect();
+        ConflictEffect { row, outcome: outcome.unwrap_or_default(), shared_rows }
     }
+}
+
+pub(super) fn key_text(key: &Key) -> String {
+    key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ")
 }

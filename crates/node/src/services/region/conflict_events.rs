@@ -9,16 +9,12 @@
 
 use everview_core::json::Json;
 use everview_core::{Definitions, Engine, NewEvent, Timestamp, ViewDefinition};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use serde::Serialize;
 
 use super::concurrency::{ConflictEffect, ConflictOutcome};
 use super::conflicts::{ConflictId, ConflictTracker};
 use super::listing::ConflictFacts;
 use crate::log::{OWN_SOURCE, SUPERSEDED_TYPE};
-use crate::platform::clock;
-use crate::services::Services;
-use crate::views::PastError;
 use crate::writer::{AppendRequest, WriteError, as_line};
 
 pub(super) const FOUND_TYPE: &str = "everview.ConflictFound";
@@ -35,40 +31,6 @@ pub(crate) const ACCEPT_COMMAND: &str = "everview.AcceptConflict";
 
 /// The bytes of JSON after which the events of found conflicts are written.
 const BATCH_BYTES: usize = 256 << 10;
-
-/// The end of a conflict.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub(crate) struct Resolution {
-    /// `accepted`, `corrected`, or `void` if one of its events was replaced by an earlier one with its id.
-    #[serde(rename = "resolution")]
-    pub(super) kind: String,
-    /// The type of the command that has corrected it.
-    pub(super) command: Option<String>,
-    /// The name of the operator's key, or of the reaction.
-    pub(super) by: Option<String>,
-}
-
-impl Resolution {
-    pub(crate) fn new(command: Option<String>, by: Option<String>) -> Self {
-        let kind = if command.is_some() { "corrected" } else { "accepted" };
-        Self { kind: kind.into(), command, by }
-    }
-
-    pub(super) fn void() -> Self {
-        Self { kind: "void".into(), command: None, by: None }
-    }
-}
-
-/// Why a conflict was not resolved.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ResolveError {
-    #[error("expected the id of a conflict that /conflicts lists, found `{0}`")]
-    Unknown(String),
-    #[error(transparent)]
-    Views(#[from] PastError),
-    #[error(transparent)]
-    Write(#[from] WriteError),
-}
 
 /// What an event of [`FOUND_TYPE`] says, as far as a node reads it back.
 pub(super) struct FoundConflict {
@@ -92,7 +54,8 @@ impl FoundConflict {
             (Some("superseded"), _) => ConflictOutcome::Superseded,
             _ => ConflictOutcome::BothCount,
         };
-        let effect = ConflictEffect { row: text(data, "view").zip(text(data, "key")), outcome };
+        let row = text(data, "view").zip(text(data, "key"));
+        let effect = ConflictEffect { row, outcome, shared_rows: Vec::new() };
         Self { effect, streams: of_events("stream") }
     }
 }
@@ -136,7 +99,7 @@ struct AboutConflict<T> {
     rest: T,
 }
 
-fn event_about(
+pub(super) fn event_about(
     id: ConflictId,
     region: u8,
     event_type: &str,
@@ -180,40 +143,4 @@ pub(super) fn unpublished(tracker: &ConflictTracker, engine: &Engine, region: u8
         events.extend(event);
     }
     AppendRequest { events, expected: None }
-}
-
-impl Services {
-    /// Resolves a conflict, unless somebody has done so.
-    pub(crate) async fn resolve_conflict(
-        &self,
-        id: &str,
-        resolution: Resolution,
-    ) -> Result<(), ResolveError> {
-        let unknown = || ResolveError::Unknown(id.into());
-        let id: ConflictId =
-            id.parse().ok().filter(|_| self.node.region.is_some()).ok_or_else(unknown)?;
-        let is_open = self.with_conflicts(move |tracker, _| {
-            let is_known = tracker.conflicts.contains_key(&id) || tracker.void.contains_key(&id);
-            is_known.then(|| tracker.resolution(id).is_none())
-        });
-        if is_open.await?.ok_or_else(unknown)? {
-            self.write_resolution(id, resolution).await?;
-        }
-        Ok(())
-    }
-
-    pub(super) async fn write_resolution(
-        &self,
-        id: ConflictId,
-        resolution: Resolution,
-    ) -> Result<(), WriteError> {
-        let region = self.node.region.unwrap_or_default();
-        let event = event_about(id, region, RESOLVED_TYPE, clock::now(), resolution);
-        let append = AppendRequest { events: vec![as_line(&event)?], expected: None };
-        match self.node.writer.append_own(append).await {
-            // Somebody else in this region was faster.
-            Ok(_) | Err(WriteError::OtherEvent { .. }) => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! Keeps track of all conflicts in the events of an engine, by looking only at those that are new.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
@@ -9,7 +10,8 @@ use everview_core::{Digest, Engine, Event, Log, Position, ReadError};
 use everview_sync::wire::EventStamp;
 
 use super::concurrency::{ConflictEffect, ConflictOutcome, pairs_since};
-use super::conflict_events::{FOUND_TYPE, FoundConflict, RESOLVED_TYPE, Resolution};
+use super::conflict_events::{FOUND_TYPE, FoundConflict, RESOLVED_TYPE};
+use super::resolution::Resolution;
 use super::stamps::{StampId, StampedEvents};
 use crate::log::{OWN_SOURCE, SUPERSEDED_TYPE};
 
@@ -44,6 +46,8 @@ pub(super) struct TrackedConflict {
     is_first_unseen: [bool; 2],
     /// True if an event says that it was found. It then stays, also under other definitions.
     pub(super) is_published: bool,
+    /// The stream of the later event, once somebody has asked for it.
+    stream: OnceCell<Option<String>>,
 }
 
 /// The number of a region's events in the log, and the time of the latest.
@@ -85,6 +89,17 @@ impl ConflictTracker {
 
     pub(super) fn resolution(&self, id: ConflictId) -> Option<&Resolution> {
         self.resolutions.get(&id).map(|(_, resolution)| resolution)
+    }
+
+    /// Returns each conflict with its stream, which is that of its later event.
+    pub(super) fn streams<'a>(
+        &'a self,
+        log: &'a Log,
+    ) -> impl Iterator<Item = (ConflictId, &'a str)> {
+        self.conflicts.iter().filter_map(|(id, conflict)| {
+            let find = || Some(self.stamped(log).find(id.later)?.1.subject.to_owned());
+            Some((*id, conflict.stream.get_or_init(find).as_deref()?))
+        })
     }
 
     pub(super) fn open(&self) -> usize {

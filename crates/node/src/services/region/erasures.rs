@@ -12,8 +12,9 @@ use everview_core::{NewEvent, Position, Timestamp};
 use everview_sync::wire::{AUDIT_TYPE, EventStamp};
 use serde::Deserialize;
 
-use super::conflict_events::{Resolution, check_not_of_conflict, stream_of};
+use super::conflict_events::{check_not_of_conflict, stream_of};
 use super::duplicates::StampedEvent;
+use super::resolution::Resolution;
 use super::stamps::StampId;
 use crate::log::{LogError, OWN_SOURCE, is_reserved};
 use crate::node::{AuditAction, ErasureError, ErasureReport, MAX_ERASED_STREAMS, PeerEvent};
@@ -176,7 +177,10 @@ impl Services {
             if streams.iter().any(|stream| erased.contains(stream)) {
                 quoting.push(stream_of(id));
             } else if is_open {
-                self.write_resolution(id, Resolution::void()).await?;
+                match self.write_resolutions(&[id], &Resolution::void()).await {
+                    Ok(()) | Err(WriteError::ConflictResolved) => {}
+                    Err(error) => return Err(error.into()),
+                }
             }
         }
         self.erase_each(&quoting, None).await

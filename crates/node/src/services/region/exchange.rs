@@ -22,6 +22,7 @@ use tokio_rustls::rustls::ClientConfig;
 
 use super::Region;
 use super::comparison::RegionDigests;
+use super::deciding_region::PeerAccess;
 use super::duplicates::{MergePlan, StampedEvent, replacement_records};
 use super::watch::PeerAnswer;
 use crate::log::transaction::{halves, may_end_batch};
@@ -82,6 +83,11 @@ struct PeerState {
 impl RegionExchange {
     /// Starts its thread, which ends with the node.
     pub(crate) fn start(self, services: &Arc<Services>) -> std::io::Result<()> {
+        services.region.peer_access.get_or_init(|| PeerAccess {
+            urls: self.settings.peers.clone(),
+            tls: self.tls.clone(),
+            reactions_in: self.settings.reactions_in,
+        });
         let supervisor = services.node.supervisor.clone();
         let services = Arc::downgrade(services);
         let run = move || {

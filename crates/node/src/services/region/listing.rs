@@ -1,24 +1,26 @@
 //! The response of `GET /conflicts`.
 
+use std::collections::BTreeMap;
+
 use everview_cluster::clock::{HybridTime, Region};
 use everview_core::json::Json;
-use everview_core::{Engine, Event, NewEvent, Timestamp};
+use everview_core::{Columns, Engine, Event, Key, NewEvent, Timestamp};
 use everview_sync::wire::{ConflictState, EventStamp, VersionState};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use super::comparison::{PeerReport, RegionDigests};
-use super::concurrency::{ConflictEffect, ConflictOutcome};
-use super::conflict_events::Resolution;
+use super::concurrency::{ConflictEffect, ConflictOutcome, key_text};
 use super::conflicts::{ConflictId, ConflictTracker};
+use super::resolution::Resolution;
 use super::stamps::StampedEvents;
 use super::watch::RegionSummary;
 use crate::log::{OWN_SOURCE, SUPERSEDED_TYPE};
 use crate::services::Services;
 use crate::views::PastError;
 
-/// The bytes of the events' data after which a response ends.
+/// The bytes of the events' data and the rows after which a response ends.
 const MAX_DATA_BYTES: usize = 8 << 20;
 
 /// The conflicts between two regions, and how the regions compare.
@@ -55,6 +57,34 @@ struct ListedConflict {
     facts: ConflictFacts,
     /// How it has ended; null while it is open.
     resolved: Option<Resolution>,
+    /// The positions of the earlier and the later event in the order of the stamps.
+    positions: Vec<u64>,
+    /// Up to four rows that both events wrote, as they are now.
+    rows: Vec<ResultingRow>,
+    /// The number of open conflicts whose later event is in the same stream.
+    open_in_stream: u64,
+}
+
+/// A row of a table view that both events of a conflict wrote.
+#[derive(Serialize, ToSchema)]
+struct ResultingRow {
+    view: String,
+    key: String,
+    /// Its cells; null if it is deleted.
+    #[schema(value_type = Value)]
+    cells: Option<Box<RawValue>>,
+}
+
+impl ResultingRow {
+    fn read(engine: &Engine, name: &str, key: &Key) -> Option<Self> {
+        let view = engine.view(name)?;
+        let cells = view.get(key).map(|row| {
+            let mut json = String::new();
+            Columns::from(view).write_object(&row, &mut json);
+            RawValue::from_string(json)
+        });
+        Some(Self { view: name.into(), key: key_text(key), cells: cells.transpose().ok()? })
+    }
 }
 
 /// The facts of a conflict that its event has too.
@@ -89,6 +119,9 @@ struct ConflictEvent {
     value: Option<String>,
     #[serde(skip)]
     stamp: EventStamp,
+    /// No event may have it, since it changes when an earlier event arrives.
+    #[serde(skip)]
+    position: u64,
 }
 
 impl ConflictEvent {
@@ -105,6 +138,7 @@ impl ConflictEvent {
             data: RawValue::from_string(data).ok(),
             value: value.cloned(),
             stamp,
+            position: event.position.get(),
         }
     }
 
@@ -215,17 +249,31 @@ fn listed(
     is_wanted: impl Fn(ConflictId) -> bool,
     (offset, limit): (usize, usize),
 ) -> Vec<ListedConflict> {
+    let mut open_by_stream = BTreeMap::<_, u64>::new();
+    for (id, stream) in tracker.streams(engine.log()) {
+        *open_by_stream.entry(stream).or_default() += u64::from(tracker.resolution(id).is_none());
+    }
     let mut bytes = 0;
     let wanted = tracker.conflicts.iter().rev().filter(|(id, _)| is_wanted(**id));
     let listed = wanted.skip(offset).take(limit).filter_map(|(&id, conflict)| {
         let facts = ConflictFacts::new(id, &conflict.effect, tracker.stamped(engine.log()))?;
         let resolved = tracker.resolution(id).cloned();
         let summary = facts.summary(&conflict.effect.outcome, resolved.as_ref());
-        Some(ListedConflict { id: id.to_string(), summary, facts, resolved })
+        let shared = conflict.effect.shared_rows.iter();
+        Some(ListedConflict {
+            id: id.to_string(),
+            positions: vec![facts.earlier.position, facts.later.position],
+            rows: shared.filter_map(|(view, key)| ResultingRow::read(engine, view, key)).collect(),
+            open_in_stream: open_by_stream.get(&*facts.later.stream).copied().unwrap_or_default(),
+            summary,
+            facts,
+            resolved,
+        })
     });
     let has_room = |it: &ListedConflict| {
         let before = bytes;
-        bytes += it.facts.data_bytes();
+        let rows = it.rows.iter().filter_map(|row| row.cells.as_ref());
+        bytes += it.facts.data_bytes() + rows.map(|cells| cells.get().len()).sum::<usize>();
         before <= MAX_DATA_BYTES
     };
     listed.take_while(has_room).collect()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::error::Error;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_cluster::Role;
@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::comparison::{PeerReport, RegionDigests, counts};
 use super::conflict_events::unpublished;
 use super::conflicts::ConflictTracker;
+use super::deciding_region::PeerAccess;
 use crate::platform::logging;
 use crate::services::Services;
 use crate::views::PastError;
@@ -53,6 +54,7 @@ pub(crate) struct RegionState {
     /// Locked only on the thread of the views.
     tracker: Arc<Mutex<(Generation, ConflictTracker)>>,
     summary: Mutex<RegionSummary>,
+    pub(super) peer_access: OnceLock<PeerAccess>,
     pub(super) peer_answer: watch::Sender<Option<PeerAnswer>>,
     /// The streams that the other region has asked to erase.
     asked_erasures: Mutex<BTreeSet<String>>,

@@ -104,7 +104,8 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || method == "PUT"
                 || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
-                || matches!(&**path, "/compactions/dry-run" | "/conflicts/resolve")
+                || path.starts_with("/conflicts/")
+                || path == "/compactions/dry-run"
                 || matches!(&**path, "/metrics" | "/cluster/leader" | "/cluster/remove")
                 || path.starts_with("/app");
             // The commands of a batch are refused one by one.

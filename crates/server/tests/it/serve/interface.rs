@@ -68,7 +68,7 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
                 // This log is not encrypted.
                 409 => path.starts_with("/erasures"),
                 // Only regions have conflicts.
-                404 => *path == "/conflicts/resolve",
+                404 => path.starts_with("/conflicts/"),
                 _ => status < 400,
             };
             assert!(is_expected, "{method} {path}: {status}");
