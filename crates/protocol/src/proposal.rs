@@ -21,7 +21,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Log, Position, Timestamp};
+use everview_core::{Definitions, Log, Position, Timestamp, ViewDefinition};
 
 use draft::toml;
 use everview_sync::definitions::ANY_STREAM;
@@ -40,6 +40,9 @@ const TIMES: u64 = 500;
 
 /// The name of the view with a row for each event.
 pub(crate) const RECORDS: &str = "records";
+
+/// The names of the views of [`ANY_STREAM`].
+pub(crate) const GENERIC_VIEWS: [&str; 2] = ["streams", "events_by_type"];
 
 /// The beginning of the names of the views with totals.
 pub(crate) const TOTALS_PREFIX: &str = "events_by_";
@@ -101,6 +104,15 @@ pub fn propose(log: &Log, longer: u64) -> String {
         add_view(&group.name, &group.sql, &set);
     }
     views.into_values().collect::<String>() + &ANY_STREAM.replace(ADD_EVENT, &add)
+}
+
+/// Returns true if a view is one of those that are proposed for any log, and not a user's own.
+pub fn is_proposed(definitions: &Definitions, view: &str) -> bool {
+    let Some(ViewDefinition::Table(table)) = definitions.view(view) else { return false };
+    // A table has no totals but those by type.
+    let is_total = view.starts_with(TOTALS_PREFIX) && definitions.view(RECORDS).is_none();
+    (view == RECORDS || GENERIC_VIEWS.contains(&view) || is_total)
+        && table.on.iter().all(|(types, _)| types == "*")
 }
 
 /// Returns the column of the proposed views that nearly all events have, and whose sum means something.

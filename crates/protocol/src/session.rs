@@ -282,6 +282,8 @@ pub enum Request {
     Fields,
     /// Returns some rows of a view that differ between two positions.
     Diff(DiffQuery),
+    /// Returns the views that end with other rows in the fork that is shown than in its parent.
+    Differing,
     /// Forks the log or fork that is shown, and shows the new fork.
     Fork(WhatIf),
     /// Shows a fork, or the log itself.
@@ -406,6 +408,8 @@ pub enum Reply {
     Fields(Vec<TypeFields>),
     /// To [`Request::Diff`]; none if there is no such view.
     Diff(Option<DiffPage>),
+    /// To [`Request::Differing`], the user's own views first.
+    Differing(Vec<String>),
     /// To [`Request::Definitions`].
     Definitions(String),
     /// To [`DraftRequest::DryRun`].

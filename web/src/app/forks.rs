@@ -1,5 +1,7 @@
 //! The forks of the open log: which one is shown, and all of them as a tree.
 
+mod outcome;
+
 use everview_protocol::session::ForkState;
 use leptos::html;
 use leptos::prelude::*;
@@ -9,6 +11,7 @@ use crate::dom::close_elsewhere;
 use crate::model::format::{fork_name, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
+use outcome::Outcome;
 
 /// The name of the fork that is shown, and what can be done with it.
 #[component]
@@ -40,6 +43,7 @@ pub(super) fn WhatIfBar() -> impl IntoView {
                     <button type="button" class="button" on:click=move |_| store.discard_future(number)>
                         "Discard"
                     </button>
+                    <Outcome />
                 </div>
             }
         })

@@ -59,6 +59,8 @@ pub(crate) struct GridRow {
     pub(crate) cells: Vec<String>,
     /// Its position relative to the playhead.
     pub(crate) mark: RowMark,
+    /// True for an event that a page has predicted, and no server has confirmed.
+    pub(crate) is_predicted: bool,
     /// The cells that the last event changed, by their columns, with the amounts.
     pub(crate) changes: Vec<(usize, String)>,
     /// A cell with a bar beside its number, and the length of the bar in percent.

@@ -319,6 +319,16 @@ impl Route {
         Self { selected: Some(selected), is_explained: true, ..self.on(Page::View(view.into())) }
     }
 
+    /// Returns the route that compares the last rows of a view between the shown fork and its parent.
+    pub(crate) fn on_outcome(&self, view: &str) -> Self {
+        Self {
+            at: None,
+            marks: Marks::default(),
+            is_diff: true,
+            ..self.on(Page::View(view.into()))
+        }
+    }
+
     /// Returns the route of the draft, at the definition of a view.
     pub(crate) fn on_draft(&self, view: &str) -> Self {
         Self { edited: Some(view.into()), refused: None, ..self.on(Page::Definitions) }

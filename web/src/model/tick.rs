@@ -16,8 +16,17 @@ const MAX_TICKS: i64 = 9;
 /// The same for ticks with seconds, whose texts are longer.
 const MAX_TICKS_WITH_SECONDS: i64 = 6;
 
-/// The least distance between two ticks, in percent of the line, so that their texts do not overlap.
-const APART: f64 = 7.0;
+/// The number of ticks that no line is too narrow for. With a longer step, it might have none.
+const MIN_TICKS: i64 = 5;
+
+/// The width of a tick with a usual text.
+const USUAL_PX: f64 = 60.0;
+
+/// The width of a character of a tick's text, at most.
+const CHAR_PX: f64 = 7.5;
+
+/// The width of a tick without its text, and of the space up to the next one.
+const MARGIN_PX: f64 = 10.0;
 
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
@@ -61,7 +70,7 @@ enum TickStep {
 
 /// Returns the dates between two moments at which a step begins, with their texts.
 pub(crate) fn dates(from: i64, to: i64) -> Vec<(i64, String)> {
-    let step = step(from, to);
+    let step = step(from, to, f64::INFINITY);
     let mut year = None;
     let named = |start: i64| {
         let date = Date::of(start);
@@ -73,32 +82,30 @@ pub(crate) fn dates(from: i64, to: i64) -> Vec<(i64, String)> {
     starts(step, from, to).into_iter().map(named).collect()
 }
 
-/// Returns the ticks of a line. `ahead` returns the milliseconds by which the wanted time zone is
-/// ahead of UTC at a moment.
-pub(crate) fn ticks(moments: &[Moment], line: &TimeScale, ahead: impl Fn(i64) -> i64) -> Vec<Tick> {
+/// Returns the ticks of a line whose texts have room in its width. `ahead` returns the milliseconds by which
+/// the wanted time zone is ahead of UTC at a moment.
+pub(crate) fn ticks(
+    moments: &[Moment],
+    line: &TimeScale,
+    width_px: f64,
+    ahead: impl Fn(i64) -> i64,
+) -> Vec<Tick> {
     let times = in_order(moments, line);
     let (Some(first), Some(last)) = (times.first(), times.last()) else {
-        return positions(line);
+        return with_room(positions(line), width_px, Tick::clone);
     };
     let local = |ms: i64| ms.saturating_add(ahead(ms));
     let from = local(first.1);
     let to = local(last.1);
-    let step = step(from, to);
-    let mut all: Vec<(f64, i64)> = starts(step, from, to)
+    let step = step(from, to, width_px);
+    let all: Vec<(f64, i64)> = starts(step, from, to)
         .into_iter()
         .map(|start| (line.place(position_at(&times, start, local)), start))
         .collect();
-    // In a quiet stretch many dates share a place. The last one is true for what follows. At the
-    // end of the line there is no room for a text.
-    let mut next = 100.0;
-    all.reverse();
-    all.retain(|(percent, _)| {
-        let is_apart = APART <= next - percent;
-        if is_apart {
-            next = *percent;
-        }
-        is_apart
-    });
+    // Any date may turn out to be the first of its year, whose text is the longest.
+    let longest =
+        |&(percent, start): &(f64, i64)| Tick { percent, text: text(step, &Date::of(start), true) };
+    let all = with_room(all, width_px, longest);
     let mut year = None;
     let text = |(percent, start): (f64, i64)| {
         let date = Date::of(start);
@@ -107,7 +114,25 @@ pub(crate) fn ticks(moments: &[Moment], line: &TimeScale, ahead: impl Fn(i64) ->
         year = Some(date.year);
         Tick { percent: (percent * 10.0).round() / 10.0, text }
     };
-    all.into_iter().rev().map(text).collect()
+    all.into_iter().map(text).collect()
+}
+
+/// Leaves out each tick whose text would reach the next one, or the end of the line. In a quiet stretch many
+/// dates share a place. The last one stays, since it is true for the events that follow.
+fn with_room<T>(mut all: Vec<T>, width_px: f64, tick: impl Fn(&T) -> Tick) -> Vec<T> {
+    let mut next = 100.0;
+    all.reverse();
+    all.retain(|it| {
+        let Tick { percent, text } = tick(it);
+        let needed_px = float(text.chars().count() as u64) * CHAR_PX + MARGIN_PX;
+        let has_room = needed_px <= (next - percent) / 100.0 * width_px;
+        if has_room {
+            next = percent;
+        }
+        has_room
+    });
+    all.reverse();
+    all
 }
 
 /// Returns the events on the line with their times, which never go back: files are not always in
@@ -123,16 +148,19 @@ fn in_order(moments: &[Moment], line: &TimeScale) -> Vec<(u64, i64)> {
 }
 
 /// Returns the shortest step with which a line does not have too many ticks.
-fn step(from: i64, to: i64) -> TickStep {
+fn step(from: i64, to: i64, width_px: f64) -> TickStep {
     let length = to.saturating_sub(from);
+    let fits = |ticks: i64, max: i64| {
+        ticks <= MIN_TICKS || ticks <= max && float(ticks.unsigned_abs()) * USUAL_PX <= width_px
+    };
     let max_ticks = |step| if step < MINUTE_MS { MAX_TICKS_WITH_SECONDS } else { MAX_TICKS };
-    let short = STEPS_MS.into_iter().find(|&step| length / step <= max_ticks(step));
+    let short = STEPS_MS.into_iter().find(|&step| fits(length / step, max_ticks(step)));
     let month_ms = 30 * DAY_MS;
     let months = || {
-        let fits = |months: &usize| {
-            length / month_ms / i64::try_from(*months).unwrap_or(i64::MAX) <= MAX_TICKS
+        let has_few = |months: &usize| {
+            fits(length / month_ms / i64::try_from(*months).unwrap_or(i64::MAX), MAX_TICKS)
         };
-        STEPS_MONTHS.into_iter().find(fits).unwrap_or(STEPS_MONTHS[9])
+        STEPS_MONTHS.into_iter().find(has_few).unwrap_or(STEPS_MONTHS[9])
     };
     short.map_or_else(|| TickStep::Months(months()), TickStep::Ms)
 }

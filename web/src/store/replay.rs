@@ -3,15 +3,11 @@
 //! The route's filter is in force only on the replay screen, where it can be seen. There, playing, the
 //! steps and the time bar follow it. On every other page the worker's list has all events.
 
-use std::cell::RefCell;
-use std::rc::Rc;
-
-use everview_protocol::session::{DiffQuery, Filter, Reply, Request, WhatIf};
+use everview_protocol::session::{Filter, Reply, Request, WhatIf};
 use leptos::prelude::*;
 
 use super::{SerialRequests, Store};
-use crate::model::format::position;
-use crate::model::route::{Marks, Page, Route};
+use crate::model::route::{Page, Route};
 use crate::reactive::react;
 
 impl Store {
@@ -75,7 +71,8 @@ impl Store {
         });
     }
 
-    /// Folds the log again without an event, and shows the rows that end differently.
+    /// Folds the log again without an event. From a cell or a tile, the screen stays, with its new value.
+    /// From an event, it goes to the rows that end differently.
     pub(crate) fn replay_without(self, at: u64) {
         self.is_playing.set(false);
         self.notice.set(None);
@@ -83,64 +80,33 @@ impl Store {
             if let Reply::Impossible(reason) = reply {
                 return self.notice.set(Some(format!("There is no such future: {reason}.")));
             }
-            self.follow();
-            self.with_differing_views(move |views| self.show_outcome(at, &views));
-        });
-    }
-
-    /// Calls `then` with the views whose last rows differ between the fork and its parent.
-    fn with_differing_views(self, then: impl FnOnce(Vec<DifferingView>) + 'static) {
-        let views =
-            self.session.with_untracked(|open| open.as_ref().map(|open| open.views.clone()));
-        let differing = Rc::new(RefCell::new(Vec::new()));
-        for view in views.unwrap_or_default() {
-            let differing = Rc::clone(&differing);
-            let to = self.head_now();
-            let query = DiffQuery { view: view.name.clone(), from: None, to, first: 0, count: 1 };
-            self.ask(Request::Diff(query), move |reply| {
-                if let Reply::Diff(Some(page)) = reply
-                    && !page.rows.is_empty()
-                {
-                    let mut keys = page.columns.iter().filter(|column| column.is_key);
-                    let is_by_position = keys.any(|column| column.name == "position");
-                    differing.borrow_mut().push(DifferingView { name: view.name, is_by_position });
-                }
+            let is_from_event = self.route.with_untracked(|route| {
+                route.page == Page::Streams || route.event.is_some() && route.selected.is_none()
             });
-        }
-        // A fork is in the tab, so the replies come in the order of the requests.
-        self.ask(Request::Memory, move |_| then(differing.take()));
-    }
-
-    fn show_outcome(self, at: u64, views: &[DifferingView]) {
-        let without = position(at);
-        let route = self.route.get_untracked();
-        let is_open =
-            |view: &DifferingView| matches!(&route.page, Page::View(it) if *it == view.name);
-        let Some(shown) = views.iter().min_by_key(|view| (view.is_by_position, !is_open(view)))
-        else {
             self.route.update(|route| route.event = None);
-            let all =
-                if untrack(|| self.left_out_views()).is_empty() { "view" } else { "replayed view" };
-            return self.say(format!("Without {without}, every {all} ends with the same rows."));
-        };
-        self.note_jump();
-        let route = route.on(Page::View(shown.name.clone()));
-        self.route.set(Route { marks: Marks::default(), is_diff: true, ..route });
-        let names: Vec<_> = views.iter().map(|view| &*view.name).collect();
-        let moved = views.iter().find(|view| view.is_by_position).map(|view| {
-            format!(" In {}, each later event has moved up by one position.", view.name)
+            if is_from_event {
+                self.follow();
+                self.with_differing_views(move |views| self.show_outcome(&views));
+            }
         });
-        self.say(format!(
-            "Without {without}, these views end with other rows: {}.{}",
-            names.join(", "),
-            moved.unwrap_or_default()
-        ));
     }
-}
 
-/// A view whose last rows differ without an event.
-struct DifferingView {
-    name: String,
-    /// True if its key has the position of an event, so that all later rows differ and show little.
-    is_by_position: bool,
+    /// Calls `then` with the views whose last rows differ between the shown fork and its parent.
+    pub(crate) fn with_differing_views(self, then: impl FnOnce(Vec<String>) + 'static) {
+        self.ask(Request::Differing, move |reply| {
+            if let Reply::Differing(views) = reply {
+                then(views);
+            }
+        });
+    }
+
+    /// Compares the open view if it is among those that differ, and otherwise the first of them.
+    fn show_outcome(self, views: &[String]) {
+        let route = self.route.get_untracked();
+        let is_open = |view: &&String| matches!(&route.page, Page::View(open) if open == *view);
+        if let Some(view) = views.iter().find(is_open).or(views.first()) {
+            self.note_jump();
+            self.route.set(route.on_outcome(view));
+        }
+    }
 }

@@ -1,5 +1,7 @@
 //! The open log and its forks, one of which is shown.
 
+mod renumbering;
+
 use everview_core::command::{Command, CommandBus, Past};
 use everview_core::orders::Orders;
 use everview_core::{
@@ -7,6 +9,8 @@ use everview_core::{
     NewEvent, Outcome, Position, StoredError,
 };
 use everview_protocol::session::{ForkState, WhatIf};
+
+use renumbering::{Branches, position_columns};
 
 /// The source of events that were added to a fork.
 const SOURCE: &str = "/what-if";
@@ -237,12 +241,22 @@ impl ForkSet {
         position: Position,
     ) -> Option<Result<Diff, CompareError>> {
         let number = self.current?;
-        let plan = &self.forks.get(number)?.plan;
-        let parent = plan.parent;
-        let before = before(plan, position);
-        let sides = ((parent, before), (Some(number), position));
+        let fork = self.forks.get(number)?;
+        let parent = fork.plan.parent;
+        let before = before(&fork.plan, position);
+        let parting = fork.parting().min(position);
+        let edits = fork.plan.edits.clone();
+        let columns = position_columns(&fork.engine, view);
         let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
-        Some(self.forks.diff(trunk, view, sides.0, sides.1))
+        if columns.is_empty() {
+            return Some(self.forks.diff(trunk, view, (parent, before), (Some(number), position)));
+        }
+        let mut since_parting =
+            |side, to| self.forks.diff(trunk, view, (side, parting), (side, to));
+        Some(since_parting(parent, before).and_then(|parent| {
+            let fork = since_parting(Some(number), position)?;
+            Ok(renumbering::compare(Branches { parent, fork }, &edits, &columns))
+        }))
     }
 }
 

@@ -21,12 +21,10 @@ use super::{
     BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec, TileTime, Unit,
     ViewFacts,
 };
+use crate::proposal::GENERIC_VIEWS;
 use title::{CountedPart, titled};
 
 const BOARD_NAME: &str = "Main board";
-
-/// The views that every log gets. With a single row, they say nothing.
-const GENERIC_VIEWS: [&str; 2] = ["streams", "events_by_type"];
 
 /// The names of columns whose groups are the steps that a row goes through.
 const STEPS: [&str; 5] = ["status", "state", "stage", "phase", "last_type"];
@@ -167,6 +165,7 @@ pub(super) fn propose(
         return board;
     }
     let mut board = BoardSpec { name: BOARD_NAME.into(), ..BoardSpec::default() };
+    // With a single row, the views that every log gets say nothing.
     let is_specific = |view: &&ViewFacts| view.rows != 1 || !GENERIC_VIEWS.contains(&&*view.name);
     let specific: Vec<_> = views.iter().filter(is_specific).cloned().collect();
     let views =

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::diff::diff_page;
 use super::list::row;
+use crate::proposal::is_proposed;
 use crate::session::{DiffPage, DiffQuery, EventRow};
 use everview_sync::definitions::{ViewRole, clause_to_toml};
 
@@ -29,7 +30,7 @@ pub struct EventChanges {
     pub event: EventRow,
     /// The start of its data, as JSON text.
     pub data: String,
-    /// The views, in the order of their definitions.
+    /// The views, in the order of their definitions, but with those that were proposed last.
     pub views: Vec<ViewChanges>,
 }
 
@@ -77,9 +78,7 @@ pub fn changes(engine: &mut Engine, position: u64) -> Option<EventChanges> {
     let log = engine.log();
     let event = row(log, position).filter(|_| log.base() < at)?;
     let data = log.get(at)?.data.chars().take(MAX_DATA_CHARS).collect();
-    let names = engine.views().map(|view| view.name().to_string());
-    let names: Vec<String> =
-        names.filter(|name| ViewRole::of(name).public_view().is_none()).collect();
+    let names = own_views_first(engine);
     let mut views: Vec<ViewChanges> = Vec::new();
     for view in names {
         let (rows, reason) = of_view(engine, &view, &event)
@@ -95,6 +94,15 @@ pub fn changes(engine: &mut Engine, position: u64) -> Option<EventChanges> {
         }
     }
     Some(EventChanges { event, data, views })
+}
+
+/// Returns the names of the views that users see: their own, and then those that were proposed.
+pub fn own_views_first(engine: &Engine) -> Vec<String> {
+    let names = engine.views().map(|view| view.name().to_string());
+    let (proposed, own): (Vec<_>, Vec<_>) = names
+        .filter(|name| ViewRole::of(name).public_view().is_none())
+        .partition(|name| is_proposed(engine.definitions(), name));
+    [own, proposed].concat()
 }
 
 fn of_view(

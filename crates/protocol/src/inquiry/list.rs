@@ -3,7 +3,6 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::json::Json;
 use everview_core::{Event, Log, Position};
 
 use super::query::Query;
@@ -11,14 +10,12 @@ use super::rows::whole;
 use crate::condition::EventCondition;
 use crate::session::{EventDetail, EventPage, EventRow, Filter, Onsets, SearchState};
 
+mod brief;
 #[cfg(test)]
 mod tests;
 
 /// The number of events between two checks of the deadline.
 const STRIDE: u64 = 256;
-
-/// The characters of the data in the list, at which it is cut.
-const MAX_BRIEF_CHARS: usize = 160;
 
 /// The ends of a log. A list needs no more of one that is on a node.
 pub trait Ends {
@@ -268,26 +265,8 @@ pub fn row(log: &Log, position: u64) -> Option<EventRow> {
         event_type: event.event_type.into(),
         stream: event.subject.into(),
         size: event.data.len() as u64,
-        brief: brief(&event.data),
+        brief: brief::brief(log, &event),
     })
-}
-
-/// Returns the first fields of some data with their values, such as `total 1299 · tags ["new"]`.
-fn brief(data: &str) -> String {
-    let Some(json) = Json::parse(data).ok().filter(|json| json.text().starts_with('{')) else {
-        return data.chars().take(MAX_BRIEF_CHARS).collect();
-    };
-    let mut brief = String::new();
-    for (name, value) in json.members() {
-        if MAX_BRIEF_CHARS <= brief.chars().count() {
-            break;
-        }
-        let sign = if brief.is_empty() { "" } else { " · " };
-        let value =
-            value.text().trim_matches('"').chars().take(MAX_BRIEF_CHARS).collect::<String>();
-        brief.extend([sign, &*name, " ", &*value]);
-    }
-    brief
 }
 
 /// Returns the milliseconds between the event at a position and the one before it.

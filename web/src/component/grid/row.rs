@@ -108,6 +108,7 @@ impl RowContent<'_> {
                 class="grid-row"
                 class:grid-row-playhead=mark == RowMark::Playhead
                 class:grid-row-later=mark == RowMark::Later
+                class:grid-row-predicted=self.known.is_some_and(|row| row.is_predicted)
                 class:grid-row-chosen=is_chosen
                 aria-rowindex=place + 2
                 aria-selected=Signal::derive(move || is_chosen.get().to_string())

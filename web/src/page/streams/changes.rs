@@ -7,9 +7,13 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use super::chooser::stream_name;
-use crate::model::changes::{changed_rows, is_notable, reason_words, why_nothing};
+use crate::component::page_commands::PredictedBy;
+use crate::model::changes::{
+    amount_words, changed_fields, changed_rows, is_notable, reason_words, side_text, why_nothing,
+};
 use crate::model::column::{ColumnFormat, EMPTY, KeyedCell};
-use crate::model::format::{counted, grouped, position};
+use crate::model::difference::FieldDifference;
+use crate::model::format::{grouped, position};
 use crate::model::inspected::column_title;
 use crate::model::route::Page;
 use crate::reactive::{When, part, react};
@@ -18,6 +22,9 @@ use crate::zone::Zone;
 
 /// The number of unchanged cells that are shown beside the changed ones of a row.
 const CONTEXT_COLUMNS: usize = 2;
+
+/// The maximum number of fields that are listed for a cell.
+const MAX_FIELDS: usize = 12;
 
 /// The reply of the worker, once there is one.
 type KnownChanges = Option<Result<Option<Box<EventChanges>>, String>>;
@@ -50,10 +57,11 @@ pub(super) fn Changes() -> impl IntoView {
     // Events of other streams leave the screen alone, and with it the focus and a selection.
     let known = Memo::new(move |_| known.get());
     let at = Memo::new(move |_| Some(known.get()?.ok()??.event.position));
+    let left_out = Memo::new(move |_| store.left_out_views());
     let body = move || {
         match known.get() {
         None => ().into_any(),
-        Some(Ok(Some(changes))) => explained(&changes, store).into_any(),
+        Some(Ok(Some(changes))) => explained(&changes, &left_out.get(), store).into_any(),
         Some(Ok(None)) if store.search.with(|search| search.found == 0) => ().into_any(),
         Some(Ok(None)) => {
             view! { <p class="empty">"Press Play, or choose an event, to see the rows that it changes."</p> }.into_any()
@@ -79,11 +87,10 @@ pub(super) fn Changes() -> impl IntoView {
     }
 }
 
-fn explained(changes: &EventChanges, store: Store) -> impl IntoView + use<> {
+fn explained(changes: &EventChanges, left_out: &[String], store: Store) -> impl IntoView + use<> {
     let zone = Zone::of_page();
     let event = &changes.event;
-    let rows: u64 = changes.views.iter().map(changed_rows).sum();
-    let amount = if rows == 0 { "nothing".to_owned() } else { counted(rows, "row") };
+    let amount = amount_words(changes, left_out);
     let (notable, rest): (Vec<_>, Vec<_>) = changes.views.iter().partition(|it| is_notable(it));
     let unchanged = rest.iter().map(|it| &*it.view).collect::<Vec<_>>().join(", ");
     let is_cut = (changes.data.len() as u64) < event.size;
@@ -91,15 +98,17 @@ fn explained(changes: &EventChanges, store: Store) -> impl IntoView + use<> {
     let own_events = move || store.route.with(|route| route.on_stream(&stream).to_string());
     view! {
         <h2 class="answer"><b>{event.event_type.clone()}</b>" changed "<b>{amount}</b></h2>
-        {why_nothing(changes).map(|words| view! { <p class="says">{words}</p> })}
+        {why_nothing(changes, left_out).map(|words| view! { <p class="says">{words}</p> })}
         <p class="replay-facts">
             {position(event.position)} " in "
             <a href=Signal::derive(own_events)>{stream_name(&event.stream)}</a>
             {event.time_ms.map(|time| format!(" · {}", zone.moment(time)))}
         </p>
-        <pre class="replay-code">{changes.data.clone()} {is_cut.then_some("…")}</pre>
+        <PredictedBy position=event.position />
+        <pre class="replay-code replay-data" tabindex="0">{changes.data.clone()} {is_cut.then_some("…")}</pre>
         {notable.into_iter().map(|it| of_view(it, store, zone)).collect_view()}
         {(!unchanged.is_empty()).then(|| view! { <p class="replay-facts">{format!("Unchanged: {unchanged}")}</p> })}
+        {(!left_out.is_empty()).then(|| view! { <p class="replay-facts">{format!("Not replayed: {}", left_out.join(", "))}</p> })}
     }
 }
 
@@ -176,11 +185,16 @@ fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView
                 RowChange::Changed => "",
                 RowChange::Removed => "removed ",
             };
+            let fields = changed_fields(cell);
+            let content = if fields.is_empty() {
+                view! { {before} <a href=Signal::derive(why) title="Why?">{value}</a> }.into_any()
+            } else {
+                view! { <a class="replay-fields" href=Signal::derive(why) title="Why?">{field_list(fields)}</a> }.into_any()
+            };
             Some(view! {
                 <td class:number=*is_number class:replay-context=*is_context class:replay-changed=is_changed(row, cell)>
                     {(*index == 0 && !sign.is_empty()).then(|| view! { <small>{sign}</small> })}
-                    {before}
-                    <a href=Signal::derive(why) title="Why?">{value}</a>
+                    {content}
                 </td>
             })
         };
@@ -193,6 +207,19 @@ fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView
                 <tbody>{page.rows.iter().map(row).collect_view()}</tbody>
             </table>
         </div>
+    }
+}
+
+/// Draws a line for each of the first fields that changed within a cell.
+fn field_list(fields: Vec<FieldDifference>) -> impl IntoView {
+    let more = fields.len().saturating_sub(MAX_FIELDS) as u64;
+    let line = |FieldDifference { path, before, after }| {
+        let before = format!("{} → ", side_text(before.as_deref()));
+        view! { <span><b>{path}</b> " " <small>{before}</small> {side_text(after.as_deref()).to_owned()}</span> }
+    };
+    view! {
+        {fields.into_iter().take(MAX_FIELDS).map(line).collect_view()}
+        {(0 < more).then(|| view! { <small>{format!("and {} more", grouped(more))}</small> })}
     }
 }
 

@@ -13,6 +13,9 @@ use crate::reactive::{When, part, react};
 use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
+/// The index of the cell with the time since the event before.
+const GAP_CELL: usize = 2;
+
 /// The name of the list, the number of its events and the time that they cover.
 #[component]
 pub(super) fn ListHeading() -> impl IntoView {
@@ -127,9 +130,14 @@ pub(super) fn EventList() -> impl IntoView {
                     std::cmp::Ordering::Equal => RowMark::Playhead,
                     std::cmp::Ordering::Greater => RowMark::Later,
                 };
-                let cells = cells(event, earlier, zone, index == top);
+                let is_predicted = store.is_predicted(event.position);
+                let mut cells = cells(event, earlier, zone, index == top);
+                if is_predicted {
+                    // Its time is the page's own, so the gap to a confirmed event means nothing.
+                    cells[GAP_CELL] = "predicted".into();
+                }
                 earlier = event.time_ms.or(earlier);
-                GridRow { cells, mark, ..GridRow::default() }
+                GridRow { cells, mark, is_predicted, ..GridRow::default() }
             };
             GridRows { first: page.first, rows: (page.first..).zip(&page.rows).map(one).collect() }
         })

@@ -97,6 +97,7 @@ impl Session {
             Request::KeepBoards(text) => self.keep_boards(text),
             Request::Fields => Reply::Fields(fields(log)),
             Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.fork_set, &query)),
+            Request::Differing => Reply::Differing(self.diff.differing(&mut self.fork_set)),
             Request::Why(query) => result(why(self.fork_set.engine_mut(), &query), Reply::Why),
             Request::History(query) => self.history(&query),
             Request::Fork(what) => self.fork(&what),

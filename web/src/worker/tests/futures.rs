@@ -148,3 +148,45 @@ fn the_log_goes_on_while_another_future_is_looked_at() {
     assert!(after.is_following && before.head < after.head, "{} {}", before.head, after.head);
     assert_eq!(after.position, after.head);
 }
+
+#[test]
+fn later_rows_do_not_differ_just_because_their_events_have_moved() {
+    let text = r#"
+[views.records]
+key = "position"
+on."*".set = { kind = "type", region = "data.region" }
+[views.placed]
+sql = "SELECT position, region FROM records WHERE kind = 'OrderPlaced'"
+[views.latest]
+key = "subject"
+on."*".set = { last = "position" }
+"#;
+    let added = WhatIf::Added {
+        after: 4,
+        event_type: "OrderPlaced".into(),
+        stream: "new".into(),
+        data: "{}".into(),
+    };
+    for (what, views, counts) in [
+        (WhatIf::Without { position: 5 }, &["placed", "records"][..], (0, 0, 1)),
+        (added, &["latest", "placed", "records"], (1, 0, 0)),
+        (WhatIf::Changed { position: 5, data: "{}".into() }, &["placed", "records"], (0, 1, 0)),
+    ] {
+        let mut session = file(&orders(300));
+        session.handle(1, Request::Define { text: text.into() });
+        while session.work(&mut || false) {}
+        let to = fork(&mut session, what).head;
+        let Reply::Differing(mut differing) = reply(&mut session, Request::Differing) else {
+            panic!("expected views");
+        };
+        differing.sort();
+        assert_eq!(differing, views);
+        for view in differing {
+            let query = DiffQuery { view, from: None, to, first: 0, count: 1 };
+            let Reply::Diff(Some(diff)) = reply(&mut session, Request::Diff(query)) else {
+                panic!("expected a difference");
+            };
+            assert_eq!((diff.added, diff.changed, diff.removed), counts);
+        }
+    }
+}

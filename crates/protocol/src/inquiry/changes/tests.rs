@@ -130,3 +130,15 @@ fn each_view_has_its_reason() {
     assert!(matches!(refused, ChangeReason::Quarantined(Some(error)) if error.contains("zero")));
     assert_eq!((changes(&mut engine, 0), changes(&mut engine, 5)), (None, None));
 }
+
+#[test]
+fn own_views_come_before_those_that_were_proposed() {
+    let own = "[views.events_by_shop]\nkey = \"data.shop\"\non.\"*\".add = { events = \"1\" }\n";
+    let mut engine = Engine::default();
+    engine.append(Epoch::new(1), &event(1, "Paid", "a", r#"{"shop":"x","cents":5}"#)).unwrap();
+    let text = crate::proposal::propose_table(engine.log()) + own;
+    engine.define(&parse(&text).unwrap()).unwrap();
+    let views = changes(&mut engine, 1).unwrap().views;
+    let names: Vec<_> = views.iter().map(|it| &*it.view).collect();
+    assert_eq!(names, ["events_by_shop", "records", "streams", "events_by_type"]);
+}

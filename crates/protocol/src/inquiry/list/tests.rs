@@ -1,5 +1,6 @@
 use everview_core::{Epoch, NewEvent, Timestamp};
 
+use super::brief::MAX_BRIEF_CHARS;
 use super::*;
 
 fn log(events: u64) -> Log {
@@ -145,8 +146,25 @@ fn a_filter_of_positions_looks_at_those_alone() {
     assert_eq!(positions(&list(&log, filter("pos:1999..9999")), &log), [1_999, 2_000]);
 }
 
+fn brief(data: &str) -> String {
+    let mut log = log(1);
+    let first = log.get(log.head()).unwrap().to_new();
+    log.append(Epoch::new(1), &NewEvent { id: "2".into(), data: data.into(), ..first }).unwrap();
+    row(&log, 2).unwrap().brief
+}
+
+#[test]
+fn a_row_does_not_repeat_the_type_the_stream_and_the_time() {
+    let data = r#"{"at":"1970-01-01T00:00:00.010Z","kind":"Other","of":"stream-1","amount":5}"#;
+    assert_eq!(brief(data), "amount 5");
+}
+
 #[test]
 fn a_row_has_the_first_fields_in_words() {
+    assert_eq!(
+        brief(r#"{"to":"Z\u00fcrich","via":["Z\u00fcrich"]}"#),
+        r#"to Zürich · via ["Zürich"]"#
+    );
     assert_eq!(
         brief(r#"{"name": "Zoë", "total": 12.5, "tags": ["a"]}"#),
         "name Zoë · total 12.5 · tags [\"a\"]"
