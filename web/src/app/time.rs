@@ -197,7 +197,12 @@ fn playhead_label(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Play
         (Some(since), _) if is_gap => since.clone(),
         (_, true) => match store.absence() {
             Some(Absence::Loading { percent }) => format!("loading the log: {percent} %"),
-            _ => counted(head, "event"),
+            _ => match store.predicted_events().count() as u64 {
+                0 => counted(head, "event"),
+                predicted => {
+                    format!("{}, {} predicted", counted(head, "event"), grouped(predicted))
+                }
+            },
         },
         (_, false) => format!("event {} of {}", grouped(at), grouped(head)),
     };

@@ -3,6 +3,7 @@
 //! The link lives while the route names the page. Its messages go on to the worker unread, which
 //! reports the state of its copy back, and decides when the page is asked to seek.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -120,9 +121,14 @@ impl Store {
         shown == Some(self.playhead.get()) && self.fork().is_none()
     }
 
+    /// Returns the positions of the events that a page only predicts.
+    pub(crate) fn predicted_events(self) -> Range<u64> {
+        self.session.with(|open| open.as_ref().map(|it| it.predicted.clone()).unwrap_or_default())
+    }
+
     /// Returns true if a page only predicts the event at a position.
     pub(crate) fn is_predicted(self, position: u64) -> bool {
-        self.session.with(|open| open.as_ref().is_some_and(|it| it.predicted.contains(&position)))
+        self.predicted_events().contains(&position)
     }
 
     /// Returns the source's views that are not shown, since only the code of its page or node can fold them.

@@ -27,6 +27,7 @@ pub(super) fn ListHeading() -> impl IntoView {
     let count = Memo::new(move |_| store.filtered_events());
     let first = time_of_row(store, Signal::derive(move || count.get().map(|_| 0)));
     let last = time_of_row(store, Signal::derive(move || count.get()?.checked_sub(1)));
+    let predicted = predicted_rows(store);
     let words = move || {
         let Some(count) = count.get() else {
             let facts = store.session.with(|open| open.as_ref().map(facts)).unwrap_or_default();
@@ -37,7 +38,9 @@ pub(super) fn ListHeading() -> impl IntoView {
         };
         let span = first.get().zip(last.get()).filter(|(first, last)| first < last);
         let span = span.map(|(first, last)| format!(" in {}", duration(last.abs_diff(first))));
-        counted(count, "event") + &span.unwrap_or_default()
+        let predicted = Some(predicted.get()).filter(|rows| 0 < *rows);
+        let predicted = predicted.map(|rows| format!(" · {} predicted", grouped(rows)));
+        counted(count, "event") + &span.unwrap_or_default() + &predicted.unwrap_or_default()
     };
     view! {
         <div class="replay-head">
@@ -56,6 +59,24 @@ fn listing(store: Store) -> Memo<((u32, u32), Filter, u64)> {
         let filter = store.route.with(|route| route.filter.clone());
         (history.get(), filter, store.search.with(|search| search.found))
     })
+}
+
+/// Returns the number of predicted events among those that pass the filter.
+fn predicted_rows(store: Store) -> RwSignal<u64> {
+    let rows = RwSignal::new(0);
+    let listing = listing(store);
+    let first = Memo::new(move |_| store.predicted_events().next());
+    react(move || {
+        let (.., found) = listing.get();
+        let Some(position) = first.get() else { return rows.set(0) };
+        store.ask(Request::RowOf { position: position.saturating_sub(1) }, move |reply| {
+            let is_current = first.try_get_untracked() == Some(Some(position));
+            if let (Reply::Place(confirmed), true) = (reply, is_current) {
+                rows.try_set(found.saturating_sub(confirmed.map_or(0, |row| row + 1)));
+            }
+        });
+    });
+    rows
 }
 
 /// Returns the time of the event at an index of the list.
