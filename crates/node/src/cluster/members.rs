@@ -2,6 +2,7 @@
 //!
 //! It reads no clock, and nothing in it decides what gets into the log.
 
+mod blockage;
 mod failover_timeout;
 mod roster;
 
@@ -18,6 +19,7 @@ use super::store::StoreObservation;
 use super::{Mode, StatusGossip};
 use crate::log::LogError;
 use crate::platform::metrics::Fact;
+use blockage::BlockageTracker;
 pub(crate) use roster::Roster;
 
 /// The longest that a node leaves the next entry to one that was refused before.
@@ -81,6 +83,7 @@ pub(crate) struct ClusterMembers {
     pub(crate) facts: ClusterReport,
     /// The servers of the store.
     pub(crate) store: StoreObservation,
+    pub(crate) blockage: BlockageTracker,
     /// True while this node's copy is made anew.
     pub(crate) is_copying_anew: bool,
     /// True while the log fails this node, and another node says that it is ready.
@@ -133,6 +136,7 @@ impl ClusterMembers {
             leader: None,
             facts: ClusterReport::default(),
             store: StoreObservation::default(),
+            blockage: BlockageTracker::default(),
             is_copying_anew: false,
             has_ready_peer: false,
             unsent: None,
@@ -191,23 +195,27 @@ impl ClusterMembers {
 
     /// Returns for how long the store has not answered, if that is longer than usual.
     pub(crate) fn store_silence(&self, now: Instant) -> Option<Duration> {
-        Some(self.staleness(now)).filter(|silence| timing(|of| of.suspicion_ms) < *silence)
+        Some(self.staleness(now)).filter(|silence| self.silence_timeout(now) < *silence)
     }
 
     /// Returns the other nodes by name. One is down only if it was silent while the store answered.
     pub(crate) fn peer_states(&self, now: Instant) -> Vec<PeerState> {
         let touched = self.touched.filter(|_| self.store_silence(now).is_none());
+        let timeout = self.silence_timeout(now);
+        // A write that waits ends its connection, so a heartbeat on the one before counts too.
+        let allowance = self.waiting_allowance(now);
         let peer_state = |(report, at): &(MemberReport, Instant)| {
-            let state = match touched {
-                Some(touched)
-                    if self.connected <= *at && self.others.contains_key(&report.node) =>
-                {
-                    let is_silent = timing(|of| of.suspicion_ms) < touched - *at;
-                    if is_silent { Liveness::Down } else { Liveness::Running }
-                }
-                Some(touched) if RECONNECT_GRACE < touched - self.connected => Liveness::Down,
-                _ => Liveness::Unknown,
-            };
+            let state =
+                match touched {
+                    Some(touched)
+                        if self.connected <= *at + allowance
+                            && self.others.contains_key(&report.node) =>
+                    {
+                        if timeout < touched - *at { Liveness::Down } else { Liveness::Running }
+                    }
+                    Some(touched) if RECONNECT_GRACE < touched - self.connected => Liveness::Down,
+                    _ => Liveness::Unknown,
+                };
             let mut report = report.clone();
             report.role = self.role_by_term(&report);
             let gossip = self.gossips.get(&report.node).cloned();
@@ -271,7 +279,7 @@ impl ClusterMembers {
     /// Records that this node has the whole log.
     pub(super) fn touch(&mut self, now: Instant) {
         // A node that was frozen or cut off cannot tell whether the leader was silent.
-        if timing(|of| of.suspicion_ms) < self.staleness(now) {
+        if self.store_silence(now).is_some() {
             self.listening = now;
             self.connected = now;
         }
@@ -353,7 +361,7 @@ impl ClusterMembers {
         own.is_down = !self.is_in_sync(now);
         let others = self.known(now).cloned().map(|(mut node, received_at)| {
             node.silent_ms = millis(now - received_at);
-            node.is_down = timing(|of| of.suspicion_ms) < now - received_at
+            node.is_down = self.silence_timeout(now) < now - received_at
                 || !self.others.contains_key(&node.node);
             node
         });
@@ -371,6 +379,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::cluster::store::BlockedWrites;
 
     #[test]
     fn gossip_keeps_the_spelling_in_which_releases_send_it() {
@@ -485,6 +494,54 @@ mod tests {
         assert_eq!(state_after(&[], 1_300), Liveness::Unknown);
         assert_eq!(state_after(&[9_000, 10_000], 10_000), Liveness::Unknown);
         assert_eq!(state_after(&[11_000, 12_000, 12_250], 12_250), Liveness::Down);
+    }
+
+    fn blocked(waited_ms: u64) -> BlockedWrites {
+        BlockedWrites { waited: Duration::from_millis(waited_ms), awaits_replica: false }
+    }
+
+    #[test]
+    fn a_leader_that_waits_for_the_store_runs_and_keeps_its_lease_until_it_is_lost_itself() {
+        let (mut members, at) = standby();
+        assert!(!members.suspects_blockage(at(250)) && members.suspects_blockage(at(500)));
+        let mut state_at = |ms| {
+            members.blockage.report(Some(blocked(ms)), at(ms));
+            members.touch(at(ms));
+            (members.peer_states(at(ms))[0].state, is_free(&members, at(ms)))
+        };
+
+        for ms in [500, 1_900, 3_000] {
+            assert_eq!(state_at(ms), (Liveness::Running, false));
+        }
+        assert_eq!(state_at(3_400), (Liveness::Down, true));
+    }
+
+    #[test]
+    fn a_node_whose_write_has_ended_its_connection_still_counts_the_others() {
+        let (mut members, at) = standby();
+        members.touch(at(1_300));
+        assert_eq!(members.peer_states(at(1_300))[0].state, Liveness::Unknown);
+
+        members.blockage.report(Some(blocked(1_100)), at(1_300));
+
+        assert_eq!(members.peer_states(at(1_300))[0].state, Liveness::Running);
+    }
+
+    #[test]
+    fn a_lock_blocks_the_store_until_the_next_entry_and_a_replica_until_it_is_back() {
+        let (mut members, at) = standby();
+        members.blockage.report(Some(blocked(800)), at(1_000));
+        members.blockage.report(None, at(1_500));
+        members.blockage.report(Some(blocked(800)), at(2_800));
+        assert_eq!(members.blockage.current(at(3_000)).map(|it| it.since), Some(at(200)));
+        members.blockage.note_entry(at(3_000));
+        assert_eq!(members.blockage.current(at(3_000)), None);
+        assert!(members.silence_timeout(at(4_000)) < members.silence_timeout(at(3_900)));
+
+        let no_replica = BlockedWrites { awaits_replica: true, ..blocked(0) };
+        members.blockage.report(Some(no_replica), at(5_000));
+        members.blockage.report(None, at(5_250));
+        assert_eq!(members.blockage.current(at(5_250)), None);
     }
 
     #[test]

@@ -30,7 +30,7 @@ use tokio::sync::watch;
 
 use super::entry::{EntryChange, EntryCodec, EntryHash, SharedLogEntry, hash, read_or_skip};
 use super::members::{ClusterMembers, Gossip, timing};
-use super::store::{AppendOutcome, StoreAddress};
+use super::store::{AppendOutcome, BlockedWrites, StoreAddress};
 use super::{Cluster, SharedLog, check_has_no_own_log};
 use crate::feed::{CommitPublisher, TransactionHold};
 use crate::log::{
@@ -234,6 +234,9 @@ impl Replica {
         let announced = std::mem::take(&mut self.cluster.members().announced);
         self.read_to(announced)?;
         self.check_unfenced()?;
+        if is_due {
+            self.look_for_blockage()?;
+        }
         let cluster = Arc::clone(&self.cluster);
         let mut members = cluster.members();
         let now = Instant::now();
@@ -377,8 +380,13 @@ impl Replica {
 
     fn send(&mut self, entry: &Bytes) -> Result<bool, LogError> {
         let after = self.mark.number;
+        let sent = Instant::now();
         let append_outcome =
             self.store.call(async |store| store.append(after, entry.clone()).await);
+        if matches!(append_outcome, Ok(AppendOutcome::Blocked)) {
+            let blocked = BlockedWrites { waited: sent.elapsed(), awaits_replica: false };
+            self.cluster.members().blockage.report(Some(blocked), Instant::now());
+        }
         let is_placed = append_outcome.and_then(AppendOutcome::is_placed);
         self.write_failures.record_append(entry.len(), &is_placed);
         if !is_placed? {

@@ -91,6 +91,11 @@ pub(super) trait SharedLogStore: Send + Sync {
     /// Returns its servers as they are now, as far as it reports them.
     async fn observe(&self) -> Result<StoreObservation, LogError>;
 
+    /// Returns how the store holds up the writes of all nodes, if it does so and reports that.
+    async fn blocked_writes(&self) -> Result<Option<BlockedWrites>, LogError> {
+        Ok(None)
+    }
+
     /// Returns the number of the last entry.
     async fn head(&self) -> Result<u64, LogError>;
 
@@ -148,6 +153,20 @@ impl StoreObservation {
         let down = down.map(|server| format!("The log's server {} is down", server.name));
         down.chain(self.caveats.iter().cloned())
     }
+}
+
+/// The state of a store that answers, and takes no entry from any node.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct BlockedWrites {
+    /// The time for which the oldest write has waited; zero if there is none yet.
+    pub(super) waited: Duration,
+    /// True if the store says that it waits for a synchronous replica.
+    pub(super) awaits_replica: bool,
+}
+
+impl BlockedWrites {
+    /// The time after which a write counts as held up. Its node is then late with a heartbeat.
+    pub(super) const MIN_WAIT: Duration = Duration::from_millis(400);
 }
 
 /// A primary of `PostgreSQL` that may have been a replica before.

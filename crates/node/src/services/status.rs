@@ -18,6 +18,9 @@
 //! the time at which a node was last heard. So these cannot disagree, and a node that comes back
 //! with observations of its own corrects the story on all nodes. Before that, [`promotions`] takes
 //! out what nodes observed on a primary of `PostgreSQL` that had been replaced.
+//!
+//! The heartbeat of a node that takes writes counts as proof that they are accepted, unless the store itself has
+//! said that it took none at that time.
 
 mod followers;
 mod gauges;

@@ -252,6 +252,8 @@ pub enum ServerState {
     Current,
     /// It lacks entries.
     Behind,
+    /// It is an old primary that a promotion has replaced, and that still takes writes.
+    Deposed,
     /// The leader or the node receives nothing from it.
     Down,
     /// It is connected, and the store does not report more.

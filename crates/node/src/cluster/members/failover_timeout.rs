@@ -23,7 +23,8 @@ impl ClusterMembers {
             };
             // The store fences the old leader, so no margin for the drift of its clock is needed.
             let Timing { lease_ms, drift_ms, .. } = Timing::default();
-            let remaining = (lease_ms - drift_ms).saturating_sub_unsigned(millis(now - renewed));
+            let silence = (now - renewed).saturating_sub(self.waiting_allowance(now));
+            let remaining = (lease_ms - drift_ms).saturating_sub_unsigned(millis(silence));
             (0 < remaining).then_some((Grant { holder, epoch: Some(epoch) }, remaining))
         });
         let (grant, remaining_ms) = held.unzip();

@@ -221,6 +221,7 @@ impl Replica {
                  it; otherwise restore the store"
             )));
         }
+        self.cluster.members().blockage.note_entry(Instant::now());
         let entry = read_or_skip(number, bytes, &self.store.codec, &self.skipped);
         let entry = entry.map_err(|error| {
             LogError::Unsuitable(format!(

@@ -183,7 +183,8 @@ impl StoreConnection {
     pub(super) fn ask_for_servers(&self, cluster: &Arc<Cluster>) {
         let (Ok(store), cluster) = (self.current(), Arc::clone(cluster)) else { return };
         self.runtime.spawn(async move {
-            if let Ok(Ok(observed)) = tokio::time::timeout(TIMEOUT, store.observe()).await {
+            // Each of its two questions may be queued behind a write that waits.
+            if let Ok(Ok(observed)) = tokio::time::timeout(3 * TIMEOUT, store.observe()).await {
                 cluster.members().store = observed;
             }
         });

@@ -78,6 +78,15 @@ impl WriteFailures {
 }
 
 impl Replica {
+    /// Asks the store whether it holds up all writes, if there is a reason to ask.
+    pub(super) fn look_for_blockage(&mut self) -> Result<(), LogError> {
+        if self.cluster.members().suspects_blockage(Instant::now()) {
+            let blocked = self.store.call(async |store| store.blocked_writes().await)?;
+            self.cluster.members().blockage.report(blocked, Instant::now());
+        }
+        Ok(())
+    }
+
     /// Sends an entry without effect to a store that has not taken the last one. Clients do not
     /// find out whether it does by now, since they may wait for `/readyz`.
     pub(crate) fn try_store(&mut self) {

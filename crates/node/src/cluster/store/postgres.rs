@@ -10,6 +10,7 @@ mod servers;
 mod source_address;
 mod tables;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -21,8 +22,8 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use super::{
-    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, PromotedServer, SharedLogStore,
-    StalePrimary, StoreObservation, StoreReport, unavailable,
+    AppendOutcome, BlockedWrites, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, PromotedServer,
+    SharedLogStore, StalePrimary, StoreObservation, StoreReport, unavailable,
 };
 use crate::log::LogError;
 use crate::platform::logging;
@@ -54,6 +55,19 @@ const SET_SECRETS: &str = "
     INSERT INTO {schema}.everview_secrets AS known VALUES ($1, 1, $3)
     ON CONFLICT (block) DO UPDATE SET revision = $2 + 1, secrets = $3 WHERE known.revision = $2";
 
+/// The milliseconds for which the oldest write with the text `$1` has waited, if these are more than `$2`, and
+/// whether writes wait for a replica. One that is still being sent waits for its node, not for the server.
+const BLOCKED_WRITES: &str = "
+    SELECT (extract(epoch FROM now() - min(query_start)) * 1000)::bigint,
+        coalesce(bool_or(wait_event = 'SyncRep'), false)
+            OR current_setting('synchronous_standby_names') <> ''
+            AND current_setting('synchronous_commit') <> 'local'
+            AND NOT EXISTS (
+                SELECT FROM pg_stat_replication WHERE coalesce(sync_state IN ('sync', 'quorum'), true))
+    FROM pg_stat_activity
+    WHERE datname = current_database() AND state = 'active' AND strpos(query, $1) > 0
+        AND wait_event_type IS DISTINCT FROM 'Client' AND query_start < now() - make_interval(secs => $2)";
+
 /// The beginnings of the codes of errors that pass, or that another host may not have: a lost
 /// connection, a demoted primary, a deadlock, no memory, a lock, a shutdown, a failing system.
 const PASSING: [&str; 8] = ["08", "25", "40", "532", "55", "57", "58", "XX"];
@@ -66,6 +80,8 @@ pub(in crate::cluster) struct PostgresStore {
     timeline: Option<PostgresTimeline>,
     replayed_ms: Option<u64>,
     servers: ServerList,
+    /// True once the server has refused to list its sessions. Asking on would fill its log with errors.
+    hides_sessions: AtomicBool,
     tasks: JoinSet<()>,
 }
 
@@ -151,6 +167,30 @@ impl SharedLogStore for PostgresStore {
 
     async fn observe(&self) -> Result<StoreObservation, LogError> {
         self.servers.observe(&self.client, self.timeline).await
+    }
+
+    async fn blocked_writes(&self) -> Result<Option<BlockedWrites>, LogError> {
+        if self.hides_sessions.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        let write = format!("INSERT INTO {}.everview_", self.schema.quoted);
+        let seconds = BlockedWrites::MIN_WAIT.as_secs_f64();
+        let found = self
+            .client
+            .query_typed_one(BLOCKED_WRITES, &[(&write, Type::TEXT), (&seconds, Type::FLOAT8)])
+            .await;
+        let row = match found.map_err(not_written) {
+            Err(LogError::Refused(_)) => {
+                self.hides_sessions.store(true, Ordering::Relaxed);
+                return Ok(None);
+            }
+            row => row?,
+        };
+        let waited_ms: Option<i64> = row.try_get(0).map_err(unavailable)?;
+        let awaits_replica = row.try_get(1).map_err(unavailable)?;
+        let waited = Duration::from_millis(waited_ms.unwrap_or_default().unsigned_abs());
+        Ok((awaits_replica || waited_ms.is_some())
+            .then_some(BlockedWrites { waited, awaits_replica }))
     }
 
     async fn head(&self) -> Result<u64, LogError> {

@@ -25,6 +25,9 @@ pub(crate) enum Fact {
     Up,
     /// The observer had no proof of that. [`Fact::Up`] wins, since the observer may have been cut off.
     Down { cause: String },
+    /// The store told the node that it took no entry from anybody, which wins over [`Fact::Up`]. If it waited for a
+    /// synchronous replica, `replicas` are those that the node saw down or behind.
+    Blocked { node: String, replicas: Option<Vec<String>> },
     /// The node reached the log, and so sent heartbeats.
     Heard { node: String },
     /// The node accepted writes.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use everview_protocol::session::{FailoverState, IncidentState, Phase};
 use everview_sync::wire::{HistoryReport, Incident, IncidentReport, Period, WriteOutage};
 
-use super::incidents::{incidents, writers};
+use super::incidents::{discard_false_proofs, incidents, writers};
 use super::promotions::{discard_abandoned, promotions};
 use super::{MAX_GAP_MS, lock, now_ms};
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
@@ -49,6 +49,7 @@ impl UptimeAnalysis {
         for promotion in &promotions {
             discard_abandoned(&mut observations, promotion);
         }
+        discard_false_proofs(&mut observations);
         let promotions = promotions.into_iter().map(|promotion| promotion.report).collect();
         let incidents = incidents(&observations, promotions, now_ms);
         let is_new = |incident: &&Incident| {

@@ -5,6 +5,7 @@
 //! Each of those that remain is an incident of its own, in which writes went on.
 
 mod absences;
+mod blockages;
 #[cfg(test)]
 mod tests;
 mod zones;
@@ -20,6 +21,10 @@ use super::recorder::NO_WRITES;
 use super::{MAX_GAP_MS, SINGLE_NODE};
 use crate::platform::metrics::{Fact, IntervalSet, Observations, TimeInterval};
 pub(super) use absences::{FollowerMoves, follower_moves};
+pub(super) use blockages::discard_false_proofs;
+
+/// The cause of an outage in which the store answered.
+const NOT_TAKEN: &str = "The log took no writes";
 
 /// How much shorter than measured an outage may have been: a heartbeat and a sample at its two ends.
 const HEARTBEAT_MARGIN_MS: u64 = 500;
@@ -50,6 +55,10 @@ pub(super) fn incidents(
     // The latest first: a new leader that is lost at once was last heard within the previous gap.
     for gap in gaps(observations).into_iter().rev() {
         let mut incident = parts.take(gap);
+        if blockages::explains(observations, gap) {
+            // The heartbeats of a node that waits for the store come late.
+            incident.absences.retain(absences::is_confirmed);
+        }
         let outage = measure(observations, gap, &incident.absences, now_ms);
         incident.cause = outage_cause(observations, &incident, outage);
         incident.outage = Some(outage);
@@ -84,14 +93,14 @@ pub(super) fn incidents(
     }
     for incident in &mut all {
         incident.lost_zones = zones::lost(observations, incident, now_ms);
-        add_circumstances(incident);
+        add_circumstances(observations, incident);
     }
     all.sort_by_key(|incident| Reverse(incident.at_ms));
     all
 }
 
-/// Continues a cause with the lost zones and the promotions.
-fn add_circumstances(incident: &mut Incident) {
+/// Continues a cause with the lost zones, the promotions and the replicas that writes waited for.
+fn add_circumstances(observations: &Observations, incident: &mut Incident) {
     let zones = listed(incident.lost_zones.iter().map(String::as_str).collect());
     let zones = zones.map(|names| match incident.lost_zones.len() {
         1 => format!("; zone {names} was lost"),
@@ -100,7 +109,10 @@ fn add_circumstances(incident: &mut Incident) {
     let promotions = incident.promotions.iter().map(|promotion| {
         format!("; {} was promoted", promotion.server.as_deref().unwrap_or("a replica"))
     });
-    incident.cause.extend(zones.into_iter().chain(promotions));
+    let gap = incident.outage.map(|outage| TimeInterval::new(outage.from_ms, outage.to_ms));
+    let replicas = gap.and_then(|gap| blockages::awaited_replicas(observations, gap));
+    let replicas = replicas.map(|clause| format!("; {clause}"));
+    incident.cause.extend(zones.into_iter().chain(promotions).chain(replicas));
 }
 
 /// Acknowledged events that the store has lost.
@@ -228,7 +240,8 @@ fn resumptions(observations: &Observations, gap: TimeInterval) -> Vec<(&str, u64
 fn resumed_alone(observations: &Observations, gap: TimeInterval, resumed_ms: u64) -> bool {
     let before_ms = gap.from_ms.midpoint(resumed_ms).max(resumed_ms.saturating_sub(MAX_GAP_MS / 2));
     let mut facts = observations.during(TimeInterval::at(before_ms));
-    !facts.any(|fact| matches!(fact, Fact::Heard { .. } | Fact::CutOff { .. }))
+    !facts
+        .any(|fact| matches!(fact, Fact::Heard { .. } | Fact::CutOff { .. } | Fact::Blocked { .. }))
 }
 
 fn is_settling(observations: &Observations, gap: TimeInterval, now_ms: u64) -> bool {
@@ -269,7 +282,9 @@ fn measure(
     let first_lost = absences.iter().filter(|it| it.last_heard_ms < gap.from_ms + MAX_GAP_MS);
     let reasons: Vec<_> = first_lost.map(|absence| absence.reason).collect();
     let has_report = reasons.iter().any(|reason| *reason != AbsenceReason::Unknown);
-    let margin_ms = if is_witnessed(observations, gap) || stored_cause(observations, gap).is_some()
+    let margin_ms = if is_witnessed(observations, gap)
+        || blockages::explains(observations, gap)
+        || stored_cause(observations, gap).is_some()
     {
         HEARTBEAT_MARGIN_MS
     } else if has_report && !reasons.contains(&AbsenceReason::Unknown) {
@@ -294,6 +309,9 @@ fn measure(
 
 fn outage_cause(observations: &Observations, incident: &Incident, outage: WriteOutage) -> String {
     let gap = TimeInterval::new(outage.from_ms, outage.to_ms);
+    if blockages::explains(observations, gap) {
+        return NOT_TAKEN.into();
+    }
     let is_certain = 0 < outage.min_ms;
     let mut resumed = resumptions(observations, gap).into_iter();
     if let Some((node, _)) = resumed.find(|(_, ms)| resumed_alone(observations, gap, *ms)) {
@@ -317,7 +335,7 @@ fn outage_cause(observations: &Observations, incident: &Incident, outage: WriteO
     let unexplained = if is_certain { NO_WRITES } else { "No node is known to have taken writes" };
     let is_refused = observations.during(gap).any(|fact| matches!(fact, Fact::Refused { .. }));
     takeover_cause(&incident.takeovers)
-        .or_else(|| is_refused.then(|| "The log took no writes".into()))
+        .or_else(|| is_refused.then(|| NOT_TAKEN.into()))
         .or_else(|| stored_cause(observations, gap).map(Into::into))
         .or_else(|| Some(format!("{} fell silent", listed(lost.collect())?)))
         .unwrap_or_else(|| unexplained.into())

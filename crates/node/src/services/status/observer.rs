@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use everview_sync::wire::{Liveness, MemberRole, Takeover};
+use everview_sync::wire::{Liveness, MemberRole, ServerState, Takeover};
 
 use super::recorder::{ClusterSample, ObservationRecorder};
 use super::report::ObservedPeer;
@@ -161,8 +161,13 @@ impl StatusObserver {
             self.trusts_heartbeats_from = now + BUFFER_DRAIN_TIME;
         }
         self.record_store_facts(now, now_ms);
+        self.record_blockage(now, now_ms);
         let facts = self.node_facts(&peers, now, now_ms);
-        let sample = ClusterSample { now_ms, elapsed_ms: millis(elapsed), head, facts };
+        let cluster = services.node.cluster.as_ref();
+        let heartbeat_gap_ms =
+            millis(cluster.map_or(MAX_GAP, |it| it.members().silence_timeout(now)));
+        let sample =
+            ClusterSample { now_ms, elapsed_ms: millis(elapsed), head, heartbeat_gap_ms, facts };
         self.recorder.record(sample, &mut lock(&services.status.observations).all);
         let mut hour = lock(&services.status.hour);
         // After an interruption, the new events may be those of any time before.
@@ -260,6 +265,22 @@ impl StatusObserver {
         }
     }
 
+    /// Records a store that takes no writes, up to the last time at which it said so.
+    fn record_blockage(&self, now: Instant, now_ms: u64) {
+        let Some(cluster) = &self.services.node.cluster else { return };
+        let members = cluster.members();
+        let Some(blockage) = members.blockage.lasting(MAX_GAP, now) else { return };
+        let servers = members.store.status.servers.iter();
+        let failed =
+            servers.filter(|it| matches!(it.state, ServerState::Down | ServerState::Behind));
+        let replicas = blockage.awaits_replica.then(|| failed.map(|it| it.name.clone()).collect());
+        drop(members);
+        let ms = |at: Instant| now_ms.saturating_sub(millis(now - at));
+        let interval = TimeInterval::new(ms(blockage.since), ms(blockage.seen));
+        let fact = Fact::Blocked { node: self.name.clone(), replicas };
+        lock(&self.services.status.observations).all.add(fact, interval);
+    }
+
     /// Logs and audits that this node has taken over from a leader that was last heard at a time.
     fn announce(&self, takeover: &Takeover, last_heard_ms: Option<u64>) {
         let Takeover { from, to, at_ms, claimed_ms, .. } = takeover.clone();
@@ -325,7 +346,7 @@ impl StatusObserver {
 
 impl ObservedPeer {
     /// Returns true if it runs, and its role is to take writes.
-    fn writes(&self) -> bool {
+    pub(super) fn writes(&self) -> bool {
         self.status.state == Liveness::Running
             && matches!(self.status.role, MemberRole::Leader | MemberRole::Active)
     }

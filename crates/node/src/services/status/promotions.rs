@@ -122,9 +122,10 @@ pub(super) fn discard_abandoned(observations: &mut Observations, promotion: &Pro
     for (node, &until_ms) in &promotion.away_until_ms {
         let away = TimeInterval::new(promotion.forked_ms, until_ms);
         let is_of_node = |fact: &&Fact| match fact {
-            Fact::Heard { node: of } | Fact::Writes { node: of } | Fact::Refused { node: of } => {
-                of == node
-            }
+            Fact::Heard { node: of }
+            | Fact::Writes { node: of }
+            | Fact::Refused { node: of }
+            | Fact::Blocked { node: of, .. } => of == node,
             Fact::Missed { by, .. } => by == node,
             Fact::TookOver(takeover) => takeover.to == *node,
             _ => false,

@@ -21,11 +21,13 @@ pub(super) struct ClusterSample {
     pub(super) elapsed_ms: u64,
     /// The position of the last event in the log.
     pub(super) head: u64,
+    /// The longest time between two heartbeats of a node that runs. It grows while writes wait for the store.
+    pub(super) heartbeat_gap_ms: u64,
     /// The facts that hold, each with the time of its latest evidence, such as a heartbeat.
     pub(super) facts: Vec<(Fact, u64)>,
 }
 
-/// Joins evidence that is at most [`MAX_GAP_MS`] apart.
+/// Joins evidence that is no further apart than two heartbeats may be.
 #[derive(Debug)]
 pub(super) struct ObservationRecorder {
     node: String,
@@ -50,7 +52,7 @@ impl ObservationRecorder {
     }
 
     pub(super) fn record(&mut self, sample: ClusterSample, observations: &mut Observations) {
-        let ClusterSample { now_ms, elapsed_ms, head, facts } = sample;
+        let ClusterSample { now_ms, elapsed_ms, head, heartbeat_gap_ms, facts } = sample;
         let previous_ms = std::mem::replace(&mut self.sampled_ms, now_ms);
         if MAX_GAP_MS < now_ms.abs_diff(previous_ms + elapsed_ms) {
             // The wall clock was set. The time that it skipped is neither up nor down.
@@ -60,11 +62,12 @@ impl ObservationRecorder {
             let frozen = Fact::Frozen { node: self.node.clone() };
             observations.add(frozen, TimeInterval::new(previous_ms, now_ms));
         }
-        self.open.retain(|_, end_ms| now_ms <= *end_ms + 2 * MAX_GAP_MS);
+        self.open.retain(|_, end_ms| now_ms <= *end_ms + 2 * heartbeat_gap_ms);
         let mut proof_ms = None;
         for (fact, evidence_ms) in facts {
             let is_proof = matches!(fact, Fact::Writes { .. });
-            let end_ms = self.extend(fact, evidence_ms, observations);
+            let max_gap_ms = if is_proof { MAX_GAP_MS } else { heartbeat_gap_ms };
+            let end_ms = self.extend(fact, evidence_ms, max_gap_ms, observations);
             proof_ms = proof_ms.max(is_proof.then_some(end_ms));
         }
         let proof_ms = proof_ms.filter(|ms| self.proven_ms < *ms);
@@ -85,9 +88,15 @@ impl ObservationRecorder {
     }
 
     /// Extends the open interval of a fact or begins a new one, and returns its end.
-    fn extend(&mut self, fact: Fact, evidence_ms: u64, observations: &mut Observations) -> u64 {
+    fn extend(
+        &mut self,
+        fact: Fact,
+        evidence_ms: u64,
+        max_gap_ms: u64,
+        observations: &mut Observations,
+    ) -> u64 {
         let from_ms = match (self.open.get(&fact), &fact) {
-            (Some(&end_ms), _) if evidence_ms <= end_ms + MAX_GAP_MS => end_ms,
+            (Some(&end_ms), _) if evidence_ms <= end_ms + max_gap_ms => end_ms,
             // The last heartbeat of a new leader may be from before its term.
             (_, Fact::Writes { .. }) => self.sampled_ms,
             _ => evidence_ms,

@@ -36,6 +36,8 @@ const MAX_DISTINCT_REFUSED: usize = 10_000;
 
 const DAY_MS: u64 = 86_400_000;
 
+const NO_WRITES_TAKEN: &str = "the log takes no writes";
+
 /// This node or another one.
 #[derive(Debug)]
 pub(super) struct ObservedPeer {
@@ -99,6 +101,7 @@ impl Services {
             self.node.health().worst_failure().filter(is_other).map(NodeFailure::to_string);
         let mut heard = now;
         let mut others = Vec::new();
+        let mut blockage = None;
         if let Some(cluster) = &self.node.cluster {
             let members = cluster.members();
             own.role = members.role();
@@ -106,10 +109,15 @@ impl Services {
             own.zone.clone_from(&members.own.zone);
             heard = members.touched.unwrap_or(now);
             others = members.peer_states(now);
+            blockage = members.blockage.lasting(MAX_GAP, now);
         }
         let own = ObservedPeer { status: own, is_own: true, heard, gossip: None };
         let mut all = vec![own];
         all.extend(others.into_iter().map(|other| self.peer(other, now)));
+        // A node that gets no writes would not notice by itself.
+        for peer in all.iter_mut().filter(|peer| blockage.is_some() && peer.writes()) {
+            peer.status.write_trouble.get_or_insert_with(|| NO_WRITES_TAKEN.into());
+        }
         let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
         if self.node.feed.head().get() < latest && all[0].status.lag.events == 0 {
             // Its copy of the log lacks them, so it cannot know their age.
@@ -369,6 +377,6 @@ fn discreet(status: NodeStatus) -> NodeStatus {
     limited.role = status.role;
     limited.state = status.state;
     limited.silent_ms = status.silent_ms;
-    limited.write_trouble = status.write_trouble.map(|_| "the log takes no writes".into());
+    limited.write_trouble = status.write_trouble.map(|_| NO_WRITES_TAKEN.into());
     limited
 }

@@ -181,6 +181,20 @@ impl Services {
         }
     }
 
+    /// Sends the news to the node that saves them, unless that is this one.
+    async fn gossip_news(&self) {
+        let Some(cluster) = self.node.cluster.as_ref().filter(|_| !self.saves_uptime()) else {
+            return;
+        };
+        let is_urgent = &self.status.has_urgent_news;
+        is_urgent.store(true, Ordering::Relaxed);
+        while is_urgent.load(Ordering::Relaxed) || cluster.members().unsent.is_some() {
+            sleep(SAMPLE_INTERVAL / 4).await;
+        }
+        // Gossip is not acknowledged.
+        sleep(SAMPLE_INTERVAL).await;
+    }
+
     /// Records that the node shuts down. If the log does not take that in time, the node's file has it.
     pub(crate) async fn record_shutdown(&self) {
         let node = self.observed_name();
@@ -191,12 +205,7 @@ impl Services {
             lock(&self.status.observations).all.add(fact, TimeInterval::at(now_ms()));
         }
         let saving = async {
-            self.write_uptime_file(true).await;
-            if self.node.cluster.is_some() && !self.saves_uptime() {
-                // Gossip is not acknowledged, so the observer gets two samples' time to send it.
-                self.status.has_urgent_news.store(true, Ordering::Relaxed);
-                sleep(2 * SAMPLE_INTERVAL).await;
-            }
+            tokio::join!(self.write_uptime_file(true), self.gossip_news());
             self.status.record_cursor.lock().await.write(self).await
         };
         if let Ok(saved) = timeout(STOP_TIMEOUT, saving).await {

@@ -79,6 +79,7 @@ fn log(status: &StatusReport) -> AnyView {
             ServerState::Leads => (Tone::Info, "leads the log"),
             ServerState::Current => (Tone::Ok, "keeps up"),
             ServerState::Behind => (Tone::Warn, "is behind"),
+            ServerState::Deposed => (Tone::Crit, "is an old primary"),
             ServerState::Down => (Tone::Crit, "is down"),
             ServerState::Connected => (Tone::Ok, "is connected"),
         };

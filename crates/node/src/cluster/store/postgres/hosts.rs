@@ -5,7 +5,7 @@
 use std::env;
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -212,7 +212,7 @@ impl CandidateHost {
                 let own = self.open().await.ok().and_then(|(store, _)| store.timeline);
                 match primary.zip(own) {
                     Some((primary, own)) if primary.is_replaced_by(own) => ServerState::Leads,
-                    Some((primary, own)) if own.is_replaced_by(primary) => ServerState::Behind,
+                    Some((primary, own)) if own.is_replaced_by(primary) => ServerState::Deposed,
                     _ => ServerState::Connected,
                 }
             }
@@ -260,6 +260,17 @@ impl CandidateHost {
         let writes = self.writes;
         let replayed_ms = last_replay.and_then(|row| row.try_get(0)).ok().map(i64::unsigned_abs);
         let servers = ServerList::default();
-        Ok((PostgresStore { client, schema, writes, timeline, replayed_ms, servers, tasks }, end))
+        let hides_sessions = AtomicBool::new(false);
+        let store = PostgresStore {
+            client,
+            schema,
+            writes,
+            timeline,
+            replayed_ms,
+            servers,
+            hides_sessions,
+            tasks,
+        };
+        Ok((store, end))
     }
 }

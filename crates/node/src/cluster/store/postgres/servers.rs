@@ -25,7 +25,8 @@ const SETTINGS: &str = "
 /// Only a role with `pg_monitor` is told the state of a replica, and whether it is synchronous. A sender
 /// with a database serves a tool for change capture.
 const REPLICAS: &str = "
-    SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'), state = 'streaming',
+    SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'),
+        state = 'streaming' AND coalesce(replay_lag < interval '4 seconds', true),
         coalesce(sync_state IN ('sync', 'quorum'), true)
     FROM pg_stat_replication sender
     WHERE application_name <> 'pg_basebackup' AND state IS DISTINCT FROM 'backup'

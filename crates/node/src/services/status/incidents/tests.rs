@@ -31,7 +31,17 @@ fn run(
     for pair in times.windows(2) {
         let now_ms = pair[1];
         let facts = find(now_ms).into_iter().map(|fact| (fact, now_ms)).collect();
-        let sample = ClusterSample { now_ms, elapsed_ms: now_ms - pair[0], head: 0, facts };
+        let is_blocked = observations
+            .during(TimeInterval::at(now_ms))
+            .any(|it| matches!(it, Fact::Blocked { .. }));
+        let heartbeat_gap_ms = if is_blocked { 3_000 } else { MAX_GAP_MS };
+        let sample = ClusterSample {
+            now_ms,
+            elapsed_ms: now_ms - pair[0],
+            head: 0,
+            heartbeat_gap_ms,
+            facts,
+        };
         recorder.record(sample, observations);
     }
 }
@@ -42,6 +52,7 @@ fn analysed(observations: &Observations, now_ms: u64) -> Vec<Incident> {
     for promotion in &promotions {
         discard_abandoned(&mut valid, promotion);
     }
+    discard_false_proofs(&mut valid);
     incidents(&valid, promotions.into_iter().map(|it| it.report).collect(), now_ms)
 }
 
@@ -145,8 +156,9 @@ fn a_clock_that_is_set_is_no_outage() {
     let mut recorder = ObservationRecorder::new("A".into(), 10_000);
     for now_ms in [10_100, 10_200, 900_000, 900_100, 5_000, 5_100] {
         let facts = writing(&["A"]).into_iter().map(|fact| (fact, now_ms)).collect();
-        recorder
-            .record(ClusterSample { now_ms, elapsed_ms: 100, head: 0, facts }, &mut observations);
+        let sample =
+            ClusterSample { now_ms, elapsed_ms: 100, head: 0, heartbeat_gap_ms: MAX_GAP_MS, facts };
+        recorder.record(sample, &mut observations);
     }
 
     assert_eq!(stories(&observations, LATER), [""; 0]);
@@ -286,4 +298,91 @@ fn a_short_silence_is_no_lost_zone() {
 
     assert_eq!(story_until(13_400), ["12000 B fell silent, A carried on"]);
     assert_eq!(story_until(15_000), ["12000 B fell silent, A carried on; zone b was lost"]);
+}
+
+fn blocked(node: &str, replicas: Option<&[&str]>) -> Fact {
+    let replicas = replicas.map(|names| names.iter().map(|&name| name.into()).collect());
+    Fact::Blocked { node: node.into(), replicas }
+}
+
+#[test]
+fn a_store_that_waits_for_its_replica_is_one_incident_whatever_the_heartbeats_say() {
+    let mut observations = Observations::default();
+    observations.add(blocked("A", Some(&[])), TimeInterval::new(12_000, 14_000));
+    observations.add(blocked("A", Some(&["db2"])), TimeInterval::new(12_000, 31_800));
+    observations.add(blocked("B", Some(&["10.0.0.2"])), TimeInterval::new(12_500, 31_500));
+    run(&mut observations, "A", 100..=400, |now_ms| match now_ms {
+        ..=12_000 | 32_000.. => writing(&["A", "B", "C"]),
+        // C has the write that hangs, and the others have not noticed.
+        12_001..13_500 => [writing(&["A", "B"]), vec![missed("C", "A")]].concat(),
+        _ if now_ms % 1_700 == 0 => ["A", "B", "C"].map(heard).into(),
+        _ => Vec::new(),
+    });
+
+    let cause = "The log took no writes; its replica 10.0.0.2 did not answer";
+    assert_eq!(stories(&observations, 40_000), [format!("12000 {cause}: 19500 to 20000")]);
+    assert_eq!(analysed(&observations, 40_000)[0].absences, []);
+}
+
+#[test]
+fn a_locked_table_blames_neither_a_replica_nor_the_node_that_is_late_just_now() {
+    let mut observations = Observations::default();
+    observations.add(blocked("A", None), TimeInterval::new(12_000, 20_000));
+    run(&mut observations, "A", 100..=200, |now_ms| match now_ms {
+        ..=13_000 => writing(&["A", "B"]),
+        13_001..=18_500 => vec![heard("A"), heard("B")],
+        _ => vec![heard("A")],
+    });
+
+    assert_eq!(stories(&observations, 20_000), ["12000 The log took no writes: 7500 to 8000"]);
+    let incident = &analysed(&observations, 20_000)[0];
+    assert!(incident.absences.is_empty() && incident.outage.unwrap().is_ongoing);
+}
+
+#[test]
+fn a_zone_that_is_lost_with_the_replica_is_named_with_it() {
+    let mut observations = Observations::default();
+    observations.add(blocked("A", Some(&["db2"])), TimeInterval::new(12_000, 19_900));
+    run(&mut observations, "A", 100..=300, |now_ms| match now_ms {
+        ..=11_900 => writing_in_zones(&["A", "B"]),
+        11_901..13_000 => writing(&["A"]),
+        13_000..15_000 => vec![heard("A")],
+        15_000..20_000 => vec![heard("A"), missed("B", "A")],
+        _ => [writing(&["A"]), vec![missed("B", "A")]].concat(),
+    });
+
+    let cause = "The log took no writes; zone b was lost; its replica db2 did not answer";
+    assert_eq!(stories(&observations, 30_000), [format!("12000 {cause}: 7500 to 8000")]);
+}
+
+#[test]
+fn a_promoted_server_that_waits_for_a_replica_continues_the_outage() {
+    let mut observations = Observations::default();
+    observations.add(blocked("B", Some(&[])), TimeInterval::new(20_200, 29_900));
+    run(&mut observations, "B", 100..=400, |now_ms| match now_ms {
+        ..=12_000 | 20_100..21_200 | 30_000.. => writing(&["B"]),
+        12_001..20_100 => Vec::new(),
+        _ => vec![heard("B")],
+    });
+    observations.add(Fact::CutOff { node: "B".into() }, TimeInterval::new(12_000, 20_000));
+    arrive(&mut observations, "B", 20_000, 12_000);
+
+    let cause = "The log did not answer; db2 was promoted; no synchronous replica answered";
+    assert_eq!(stories(&observations, 40_000), [format!("12000 {cause}: 17500 to 18000")]);
+}
+
+#[test]
+fn an_old_primary_that_waits_for_its_promoted_replica_is_no_outage_of_the_cluster() {
+    let mut observations = Observations::default();
+    observations.add(blocked("A", Some(&["db2"])), TimeInterval::new(11_900, 29_800));
+    run(&mut observations, "B", 100..=400, |now_ms| match now_ms {
+        ..=12_000 | 20_100.. => writing(&["B"]),
+        _ => Vec::new(),
+    });
+    observations.add(Fact::CutOff { node: "B".into() }, TimeInterval::new(12_000, 20_000));
+    arrive(&mut observations, "B", 20_000, 11_800);
+    arrive(&mut observations, "A", 30_000, 11_800);
+
+    let story = ["12000 The log did not answer; db2 was promoted: 7600 to 8100"];
+    assert_eq!(stories(&observations, 40_000), story);
 }
