@@ -47,6 +47,13 @@ test("the page follows one node, and shows the loss of a zone with its primary",
     await page.goto(`${zones.front.url}/#/cluster/failovers`);
     await page.getByRole("button", { name: /zone a was lost/ }).click();
     await expect(page.locator("#incident-story")).toContainText("Losses are unknown: A has not reported");
+
+    // HAProxy answers 503 once it has no node left.
+    const refused = page.waitForResponse((it) => it.url().endsWith("/status") && it.status() === 503);
+    await zones.nodes[1].kill();
+    await (await refused).finished();
+    await page.waitForResponse(/\/status$/);
+    await expect(page.locator("#health")).toContainText("This page cannot reach 127.0.0.1");
   } finally {
     await zones.end();
   }

@@ -222,6 +222,11 @@ impl Health {
     }
 }
 
+/// Returns true if an error is that of a proxy without a node behind it. A node's own errors have a code.
+pub(crate) const fn is_from_proxy(status: u16, code: &str) -> bool {
+    500 <= status && code.is_empty()
+}
+
 /// Returns a time that has passed: `12 s`, `4 m`.
 pub(crate) fn age(ms: u64) -> String {
     rough(ms.max(1_000))
@@ -341,13 +346,24 @@ pub(crate) fn unreported_text(nodes: &[String]) -> Option<String> {
     Some(format!("{names} {verb} not reported since the promotion"))
 }
 
-fn of_store(report: &StatusReport) -> Option<HealthClause> {
-    let servers = &report.store.as_ref()?.servers;
-    let down = servers.iter().filter(|server| server.state == ServerState::Down).count();
-    let key = format!("{down} of the log's {} servers", servers.len());
-    let verb = if down == 1 { " is down" } else { " are down" };
-    (0 < down)
-        .then(|| HealthClause::new(Severity::Warning, "", &key, verb).about(HealthSubject::Nodes))
+fn of_store(report: &StatusReport) -> Vec<HealthClause> {
+    let servers = report.store.as_ref().map_or(&[][..], |store| &store.servers);
+    let with = |state| servers.iter().filter(move |server| server.state == state);
+    let deposed = with(ServerState::Deposed).map(|server| {
+        let before = format!("The old primary {} ", server.name);
+        HealthClause::new(Severity::Warning, &before, "still takes writes", "")
+    });
+    let counted = |state, word: &str| {
+        let count = with(state).count();
+        let key = format!("{count} of the log's {} servers", servers.len());
+        let after = format!(" {} {word}", if count == 1 { "is" } else { "are" });
+        (0 < count).then(|| HealthClause::new(Severity::Warning, "", &key, &after))
+    };
+    deposed
+        .chain(counted(ServerState::Down, "down"))
+        .chain(counted(ServerState::Behind, "behind"))
+        .map(|clause| clause.about(HealthSubject::Nodes))
+        .collect()
 }
 
 fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<HealthClause> {

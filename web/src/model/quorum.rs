@@ -28,6 +28,15 @@ impl Quorum {
         self.needed <= self.running
     }
 
+    /// Answers whether the cluster can write. A majority that runs may still lack a leader.
+    pub(crate) const fn verdict(self, leader: Option<&str>) -> &'static str {
+        match leader {
+            _ if !self.is_met() => "No.",
+            None => "Not until a leader is chosen.",
+            Some(_) => "Yes.",
+        }
+    }
+
     /// Says what may still fail.
     pub(crate) fn words(self) -> String {
         match self.running.checked_sub(self.needed) {
@@ -37,6 +46,12 @@ impl Quorum {
             Some(spare) => format!("{spare} may fail"),
         }
     }
+}
+
+/// Returns the leader, unless it is frozen: that one holds its lease for a while, but does no work.
+pub(crate) fn working_leader(cluster: &ClusterState) -> Option<&str> {
+    let is_working = |name: &&str| cluster.nodes.iter().all(|it| it.name != *name || runs(it));
+    cluster.leader.as_deref().filter(is_working)
 }
 
 /// Returns the state of a cluster in a sentence. Its key words are marked.
@@ -60,9 +75,7 @@ pub(crate) fn sentence(cluster: &ClusterState) -> Vec<(String, bool)> {
         _ => Some(format!("{} of {} machines are off.", off.len(), cluster.nodes.len())),
     };
     let quorum = Quorum::of(cluster);
-    // A frozen leader holds its lease for a while, but does no work.
-    let leader = cluster.leader.as_ref().filter(|name| off.iter().all(|node| node.name != **name));
-    match (leader, failure) {
+    match (working_leader(cluster), failure) {
         (Some(leader), None) => {
             let held = cluster.held_ms.map(|held| format!(" for {}", duration(held)));
             let rest = format!(" {leader} leads{}.", held.unwrap_or_default());

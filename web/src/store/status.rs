@@ -14,7 +14,7 @@ use super::Store;
 use super::node::{NodeError, NodeResponse};
 use crate::dom::now_ms;
 use crate::model::format::host;
-use crate::model::health::{Health, LastContact};
+use crate::model::health::{Health, LastContact, is_from_proxy};
 use crate::model::route::Page;
 use crate::reactive::{depend_on, react};
 
@@ -200,13 +200,17 @@ impl Store {
         result: Result<NodeResponse, NodeError>,
         last_response_ms: StoredValue<Option<f64>>,
     ) -> LastContact {
+        let is_lost = |error: &NodeError| match error {
+            NodeError::Unreachable => true,
+            NodeError::Refused { status, code, .. } => is_from_proxy(*status, code),
+            NodeError::Unreadable => false,
+        };
         match result.and_then(|result| result.json()) {
             Ok(report) => {
                 last_response_ms.set_value(Some(now_ms()));
                 LastContact::Reported(report)
             }
-            // A proxy answers so for a node that is gone.
-            Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
+            Err(error) if is_lost(&error) => {
                 let url = untrack(|| self.node()).unwrap_or_default();
                 let ms = last_response_ms.get_value().map(|then| (now_ms() - then) as u64);
                 let host = host(&url).trim_end_matches('/').into();

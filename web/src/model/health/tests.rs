@@ -246,3 +246,24 @@ fn a_lost_zone_is_named_and_no_loss_is_denied_before_its_nodes_report() {
          copy when they are answered"
     );
 }
+
+#[test]
+fn a_replica_that_is_behind_and_an_old_primary_are_not_healthy() {
+    let problem_of = |state| {
+        let health = cluster(|it| {
+            let server = |state| StoreServer { name: "db1".into(), state };
+            it.store.as_mut().unwrap().servers = [ServerState::Leads, state].map(server).into();
+        });
+        (health.level() == Severity::Warning).then(|| health.headline())
+    };
+
+    assert_eq!(problem_of(ServerState::Current), None);
+    assert_eq!(problem_of(ServerState::Behind).unwrap(), "1 of the log's 2 servers is behind");
+    assert_eq!(problem_of(ServerState::Deposed).unwrap(), "The old primary db1 still takes writes");
+}
+
+#[test]
+fn any_server_error_without_a_code_is_that_of_a_proxy() {
+    assert!([502, 503, 504, 521].into_iter().all(|status| is_from_proxy(status, "")));
+    assert!(!is_from_proxy(503, "unavailable") && !is_from_proxy(404, ""));
+}

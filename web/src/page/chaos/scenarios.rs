@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::ChaosDrafts;
 use crate::model::scenario::SCENARIOS;
 use crate::reactive::part;
-use crate::store::Store;
+use crate::store::{FIRST_SEED, Store};
 
 /// A choice of scenarios, and the text of the chosen one, which can be changed and played.
 #[component]
@@ -42,7 +42,7 @@ pub(crate) fn Scenarios() -> impl IntoView {
                 <button type="button" class="button button-strong" on:click=play>
                     "Play from the start"
                 </button>
-                <button type="button" class="button" on:click=move |_| store.simulate(42)>
+                <button type="button" class="button" on:click=move |_| store.replay(FIRST_SEED, &[], None)>
                     "Back to the shop, seed 42"
                 </button>
             </div>

@@ -10,7 +10,7 @@ use crate::component::sentence::sentence;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::incident::deed;
 use crate::model::map::{Map, MapArea, MapSpot, WIDTH, line};
-use crate::model::quorum::{Quorum, outlook, sentence as state};
+use crate::model::quorum::{Quorum, outlook, sentence as state, working_leader};
 use crate::reactive::{When, part};
 
 /// The radius of a machine.
@@ -126,13 +126,12 @@ fn machine(node: &NodeState, spot: &MapSpot, cluster: &ClusterState) -> impl Int
 #[component]
 fn Beside(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let quorum = Memo::new(move |_| cluster.with(|now| now.as_ref().and_then(Quorum::of)));
+    let leader = Memo::new(move |_| {
+        cluster.with(|now| now.as_ref().and_then(working_leader).map(str::to_owned))
+    });
     let head = move || {
         quorum.get().map(|quorum| {
-            let word = if quorum.is_met() {
-                "Can it still write? Yes."
-            } else {
-                "Can it still write? No."
-            };
+            let word = format!("Can it still write? {}", quorum.verdict(leader.get().as_deref()));
             let more = format!(
                 "{} of {} machines run, {} are needed.",
                 quorum.running, quorum.all, quorum.needed
