@@ -25,6 +25,7 @@ mod chart_kind;
 mod content;
 mod error;
 mod filter;
+pub(crate) mod mixed_units;
 mod outline;
 mod period;
 mod plan;

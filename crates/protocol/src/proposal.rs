@@ -15,6 +15,7 @@ mod meaning;
 mod profile;
 mod recipe;
 mod running_total;
+mod units;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -31,6 +32,7 @@ pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
 pub use fields::{fields, fields_of};
 pub(crate) use meaning::NumberMeaning;
 pub use recipe::{Comparison, Duration, Recipe, Unit, Way};
+pub(crate) use units::{Dimension, UnitField, has_own_unit};
 
 /// The line of the views of [`ANY_STREAM`] that counts an event.
 const ADD_EVENT: &str = "add = { events = \"1\" }";
@@ -59,7 +61,9 @@ pub fn propose_table(log: &Log) -> String {
     let profile = DataProfile::of(log);
     let column = |name: &str, sql: &str| format!("{} = {}\n", recipe::table(name), toml(sql));
     let time = span_ms(log).map(|_| column("time", "time"));
-    let measures = profile.measures.iter().map(|it| column(&it.name, &it.sql));
+    let mixed = profile.measures.iter().filter(|it| it.is_mixed());
+    let parts: Vec<_> = mixed.flat_map(MeasureColumn::by_unit).collect();
+    let measures = profile.measures.iter().chain(&parts).map(|it| column(&it.name, &it.sql));
     let groups = profile.groups.iter().map(|it| column(&it.name, &it.sql));
     let columns: String = time.into_iter().chain(measures).chain(groups).collect();
     // Events without a stream are in that of their source.
@@ -80,8 +84,15 @@ pub fn propose_table(log: &Log) -> String {
 pub fn propose(log: &Log, longer: u64) -> String {
     let longer = i64::try_from(longer).unwrap_or(i64::MAX);
     let profile = DataProfile::of(log);
-    let sum = |it: &MeasureColumn| format!(", {} = {}", recipe::table(&it.name), toml(&it.sql));
-    let sums: String = profile.measures.iter().filter(|it| it.has_total).map(sum).collect();
+    let sum = |it: MeasureColumn| format!(", {} = {}", recipe::table(&it.name), toml(&it.sql));
+    // Later events may bring another unit, so even a single one is spelled out.
+    let totals = |measure: &MeasureColumn| match measure.by_unit() {
+        parts if parts.is_empty() && measure.has_total && !measure.is_mixed() => {
+            Vec::from([measure.clone()])
+        }
+        parts => parts,
+    };
+    let sums: String = profile.measures.iter().flat_map(totals).map(sum).collect();
     let add = format!("add = {{ events = \"1\"{sums} }}");
     let mut views = BTreeMap::new();
     let mut add_view = |group: &str, key: &str, set: &str| {
@@ -115,10 +126,33 @@ pub fn is_proposed(definitions: &Definitions, view: &str) -> bool {
         && table.on.iter().all(|(types, _)| types == "*")
 }
 
-/// Returns the column of the proposed views that nearly all events have, and whose sum means something.
-pub(crate) fn plain_amount(log: &Log) -> Option<String> {
-    let mut measures = DataProfile::of(log).measures.into_iter();
-    measures.find(|it| it.meaning().is_amount() && it.has_total && it.is_common).map(|it| it.name)
+/// The columns of the proposed views for an amount that nearly all events have, and whose sum means something.
+#[derive(Default)]
+pub(crate) struct PlainAmount {
+    /// The columns that may have all of it, if it has at most one unit.
+    pub(crate) whole: Vec<String>,
+    /// Its columns for each unit, if it has several.
+    pub(crate) parts: Vec<String>,
+}
+
+impl PlainAmount {
+    pub(crate) fn of(log: &Log) -> Self {
+        let mut measures = DataProfile::of(log).measures.into_iter();
+        let found = measures.find(|it| it.meaning().is_amount() && it.has_total && it.is_common);
+        let Some(amount) = found else { return Self::default() };
+        let mut names: Vec<String> = amount.by_unit().into_iter().map(|it| it.name).collect();
+        if amount.is_mixed() {
+            return Self { whole: Vec::new(), parts: names };
+        }
+        names.push(amount.name);
+        Self { whole: names, parts: Vec::new() }
+    }
+}
+
+/// Returns the paths of the numbers that the latest events have in several units, each with the field that names these.
+pub(crate) fn mixed_fields(log: &Log) -> Vec<(String, UnitField)> {
+    let (_, fields) = fields::sampled_values(log, units::MAX_SEARCHED);
+    units::units_of(&fields, log).into_iter().filter(|(_, unit)| unit.is_mixed()).collect()
 }
 
 /// Returns the milliseconds from the earliest event to the latest, if they have times.

@@ -9,7 +9,7 @@ use super::figure::{difference, figure, places};
 mod tests;
 
 /// All units, with their names.
-pub(crate) const UNITS: [(Unit, &str); 12] = [
+pub(crate) const UNITS: [(Unit, &str); 13] = [
     (Unit::Plain, "Plain number"),
     (Unit::EuroCents, "Euro, from cents"),
     (Unit::Euro, "Euro"),
@@ -17,6 +17,7 @@ pub(crate) const UNITS: [(Unit, &str); 12] = [
     (Unit::Dollar, "Dollar"),
     (Unit::Pence, "Pound, from pence"),
     (Unit::Pound, "Pound"),
+    (Unit::Cents, "Other money, from cents"),
     (Unit::Money, "Other money"),
     (Unit::Percent, "Percent"),
     (Unit::Share, "Percent, from a share"),
@@ -137,7 +138,9 @@ pub(crate) fn read(text: &str, unit: Unit) -> Option<Decimal> {
 pub(crate) fn words(name: &str) -> String {
     let ends = ["_cents", "_pence", "_eur", "_usd", "_gbp", "_seconds", "_ms"];
     let stem = ends.into_iter().fold(name, |name, end| name.strip_suffix(end).unwrap_or(name));
-    stem.replace('_', " ")
+    // In `value_in_ms`, the unit tells the column from its neighbours.
+    let stem = if stem.ends_with("_in") { name } else { stem };
+    stem.replace("_cents_in_", "_in_").replace('_', " ")
 }
 
 /// Returns a text with a capital at its start.

@@ -9,6 +9,7 @@ use everview_core::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::mixed_units::MixedUnits;
 use super::plan::{definition, rollup};
 use super::proposal::propose;
 use super::{BoardSpec, Unit};
@@ -55,6 +56,9 @@ pub struct ColumnFacts {
     pub name: String,
     /// The kind of its values.
     pub kind: ColumnKind,
+    /// True if its numbers are in several currencies or units, so that no total or average is proposed.
+    #[serde(default)]
+    pub has_mixed_units: bool,
 }
 
 /// The kind of a column's values.
@@ -82,19 +86,22 @@ impl Outline {
         let is_own = |view: &View<'_>| {
             view.name().starts_with(char::is_alphanumeric) && !is_about_rights(view.name())
         };
-        let views: Vec<_> = engine.views().filter(is_own).map(|it| facts(engine, it)).collect();
+        let units = MixedUnits::new(engine);
+        let views: Vec<_> =
+            engine.views().filter(is_own).map(|it| facts(engine, it, &units)).collect();
         let proposed = propose(engine, &views, is_live, clock_ms);
         engine.seek(playhead);
         Self { views, proposed }
     }
 }
 
-fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
+fn facts(engine: &Engine, view: View<'_>, units: &MixedUnits<'_>) -> ViewFacts {
     let definition = definition(engine, view.name());
     let has_streams =
         matches!(definition, Some(ViewDefinition::Table(it)) if it.key == ["subject"]);
     let rollup = rollup(engine, view.name());
     let rows: Vec<Row> = view.sample(SAMPLE).collect();
+    let in_rows = MixedUnits::in_rows(view, rows.iter());
     let column = |(index, name): (usize, &String)| {
         let cells = rows.iter().filter_map(|row| row.get(index)).filter(|cell| !cell.is_null());
         let values: BTreeSet<&Value> = cells.collect();
@@ -122,7 +129,9 @@ fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
             () if 1 < values.len() && !is_name => ColumnKind::Group,
             () => ColumnKind::Text,
         };
-        ColumnFacts { name: name.clone(), kind }
+        let has_mixed_units = matches!(kind, ColumnKind::Amount | ColumnKind::Number)
+            && units.has(view, index, &in_rows);
+        ColumnFacts { name: name.clone(), kind, has_mixed_units }
     };
     ViewFacts {
         name: view.name().into(),

@@ -42,9 +42,11 @@ impl ViewFacts {
         Measure { column: column.map(Into::into), by: self.group(), ..self.count() }
     }
 
-    /// Returns the columns whose totals mean something: no sums that only serve an average.
+    /// Returns the columns whose totals mean something: no sums that only serve an average, or that mix units.
     fn amounts(&self) -> impl Iterator<Item = &str> {
-        self.named(ColumnKind::Amount).filter(|name| {
+        let amounts =
+            self.columns.iter().filter(|it| it.kind == ColumnKind::Amount && !it.has_mixed_units);
+        amounts.map(|it| it.name.as_str()).filter(|name| {
             !self.columns.iter().any(|it| it.name.strip_prefix("average_") == Some(name))
         })
     }

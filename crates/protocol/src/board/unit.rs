@@ -16,6 +16,8 @@ pub enum Unit {
     Plain,
     /// Money of an unnamed currency.
     Money,
+    /// Hundredths of an unnamed currency.
+    Cents,
     /// Euros.
     Euro,
     /// Hundredths of a euro.
@@ -39,22 +41,23 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// Returns the unit that the name of a column suggests. Cents are those of the euro unless it
-    /// names another currency.
+    /// Returns the unit that the name of a column suggests.
     pub fn of_column(name: &str) -> Self {
         let name = name.to_ascii_lowercase();
         let words = || name.split(|sign: char| !sign.is_ascii_alphanumeric());
         let has = |wanted: &[&str]| words().any(|word| wanted.contains(&word));
         let is_cents = has(&["cents", "cent"]);
         let is_dollar = has(&["usd", "dollars"]);
+        let is_euro = has(&["eur", "euro", "euros"]);
         match () {
             () if has(&["count", "id"]) => Self::Plain,
             () if has(&["pence"]) || is_cents && has(&["gbp"]) => Self::Pence,
             () if is_cents && is_dollar => Self::DollarCents,
-            () if is_cents => Self::EuroCents,
+            () if is_cents && is_euro => Self::EuroCents,
+            () if is_cents => Self::Cents,
             () if is_dollar => Self::Dollar,
             () if has(&["gbp"]) => Self::Pound,
-            () if has(&["eur", "euro", "euros"]) => Self::Euro,
+            () if is_euro => Self::Euro,
             () if has(&["percent", "pct"]) => Self::Percent,
             () if has(&["seconds", "secs"]) => Self::Seconds,
             () if has(&["ms", "millis", "milliseconds"]) => Self::Milliseconds,

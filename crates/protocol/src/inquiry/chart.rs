@@ -9,6 +9,7 @@ use everview_core::{Engine, Key, Row, Timestamp, Value, ViewDefinition};
 
 use super::key::text_from_key;
 use super::rows::{is_identifier, text};
+use crate::board::mixed_units::MixedUnits;
 use crate::session::{Bar, ChartPage, ChartQuery};
 
 #[cfg(test)]
@@ -55,11 +56,13 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     // `revenue_by_region` is about `revenue_cents`.
     let is_named =
         |column: &usize| columns[*column].split('_').next() == query.view.split('_').next();
-    let column = wanted
-        .into_iter()
-        .chain((names..columns.len()).filter(is_named))
-        .chain(names..columns.len())
-        .find(has_numbers)?;
+    let in_rows = MixedUnits::in_rows(view, rows.iter().map(|(_, row)| row));
+    let units = MixedUnits::new(engine);
+    // Bars of yen beside bars of dollars would compare nothing.
+    let has_one_unit = |column: &usize| in_rows.is_empty() || !units.has(view, *column, &in_rows);
+    let proposed = (names..columns.len()).filter(is_named).chain(names..columns.len());
+    let column =
+        wanted.filter(has_numbers).or_else(|| proposed.filter(has_numbers).find(has_one_unit))?;
     let bar = |(key, row): &(Key, Row)| {
         let value = row.get(column)?;
         let leading = row.get(..names)?;

@@ -234,6 +234,7 @@ impl ViewDraft {
             .flat_map(|known| known.fields.iter().map(move |field| (known, field)))
             .filter(|(_, field)| field.is_number && field.sampled <= 2 * field.present)
             .filter(|(_, field)| meaning(field) != NumberMeaning::Label)
+            .filter(|(known, field)| !has_several_units(field, known))
             .min_by_key(|(_, field)| (meaning(field), u64::MAX - field.different));
         let work = |field: &FieldFacts| {
             let path = field.path.clone();
@@ -281,6 +282,13 @@ pub(super) fn works(of: &TypeFields) -> Vec<Work> {
             .map(|work: fn(String) -> Work| work(field.path.clone()))
     };
     [Work::Count].into_iter().chain(numbers.flat_map(of_field)).collect()
+}
+
+fn has_several_units(field: &FieldFacts, of: &TypeFields) -> bool {
+    let varied = of.fields.iter().filter(|it| 1 < it.different);
+    let mut dimensions =
+        varied.filter_map(|it| super::Dimension::of(&field_name(&it.path), &it.examples));
+    dimensions.any(|dimension| dimension.may_measure(&field_name(&field.path)))
 }
 
 fn meaning(field: &FieldFacts) -> NumberMeaning {

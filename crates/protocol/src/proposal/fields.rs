@@ -37,6 +37,8 @@ const STEPS: usize = 20;
 pub(super) struct SeenValues {
     pub(super) path: String,
     pub(super) values: Vec<Value>,
+    /// For each value, the number of its event in the sample.
+    pub(super) events: Vec<usize>,
 }
 
 /// The sampled events of a type.
@@ -110,18 +112,19 @@ pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
     Some(TypeFields { event_type: EVERY.into(), count, fields, example })
 }
 
-/// Returns the number of sampled events, and the values of their types and fields. The events come from the whole
-/// log, since a table is often sorted by a group.
-pub(super) fn sampled_values(log: &Log) -> (usize, Vec<SeenValues>) {
+/// Returns the number of sampled events, and the values of their types and fields. The events are spread over
+/// the `latest` ones, since a table is often sorted by a group.
+pub(super) fn sampled_values(log: &Log, latest: u64) -> (usize, Vec<SeenValues>) {
     const WANTED: u64 = 2_000;
-    let events = log.head().get() - log.base().get();
+    let events = latest.min(log.head().get() - log.base().get());
+    let first = log.head().next().get() - events;
     let draws = events.min(WANTED);
     let mut sampled = SampledEvents::default();
-    let mut types = SeenValues { path: "type".into(), values: Vec::new() };
+    let mut types = SeenValues { path: "type".into(), ..SeenValues::default() };
     // Equal steps could meet the same one of several alternating groups each time.
     let mut rng = Rng::new(1);
     for draw in 0..draws {
-        let position = log.base().next().get() + draw * events / draws + rng.below(events / draws);
+        let position = first + draw * events / draws + rng.below(events / draws);
         if let Some(event) =
             log.get(Position::new(position)).filter(|it| it.subject != AUDIT_STREAM)
         {
@@ -162,8 +165,13 @@ impl SampledEvents {
                 let known = self.fields.iter().position(|field| field.path == path);
                 if let Some(field) = known.and_then(|place| self.fields.get_mut(place)) {
                     field.values.push(value);
+                    field.events.push(self.events);
                 } else if self.fields.len() < MAX_FIELDS {
-                    self.fields.push(SeenValues { path, values: vec![value] });
+                    self.fields.push(SeenValues {
+                        path,
+                        values: vec![value],
+                        events: vec![self.events],
+                    });
                 }
             }
         }

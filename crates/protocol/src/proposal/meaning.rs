@@ -6,7 +6,7 @@
 use super::draft::plain;
 
 /// Words for amounts of money, in the order in which people ask for them.
-const AMOUNTS: &str = "revenue sale turnover total amount amt subtotal profit spend expense cost fare \
+pub(super) const AMOUNTS: &str = "revenue sale turnover total amount amt subtotal profit spend expense cost fare \
     payment donation tip fee tax toll umsatz betrag cent";
 
 /// Words that may stand beside them.

@@ -14,9 +14,13 @@ use super::draft::plain;
 use super::fields::{SeenValues, sampled_values};
 use super::meaning::{CURRENCIES, NumberMeaning, rank};
 use super::running_total::StreamSample;
+use super::units::{Dimension, UnitField, currency_name, units_of};
 
 const MAX_MEASURES: usize = 8;
 const MAX_GROUPS: usize = 6;
+
+/// The maximum number of units in which a measure gets a total.
+const MAX_UNITS: usize = 6;
 
 /// The number of groups that can be taken in at a glance.
 const FEW_GROUPS: usize = 12;
@@ -29,13 +33,15 @@ pub(super) struct DataProfile {
 }
 
 /// A column of numbers.
+#[derive(Clone)]
 pub(super) struct MeasureColumn {
     pub(super) name: String,
     pub(super) sql: String,
     /// Nine events in ten have it.
     pub(super) is_common: bool,
-    /// Its name and its values say that its sum means something.
+    /// Its name and its values say that its sum means something, within each unit.
     pub(super) has_total: bool,
+    unit: Option<UnitField>,
 }
 
 /// A column whose values repeat.
@@ -54,12 +60,36 @@ impl MeasureColumn {
     pub(super) fn meaning(&self) -> NumberMeaning {
         NumberMeaning::of(&self.name)
     }
+
+    /// Returns true if its numbers come in several units.
+    pub(super) fn is_mixed(&self) -> bool {
+        self.unit.as_ref().is_some_and(UnitField::is_mixed)
+    }
+
+    /// Returns a column for the total in each unit, such as `amount_in_USD`. There are none if the unit of some
+    /// number is not known.
+    pub(super) fn by_unit(&self) -> Vec<Self> {
+        let Some(field) = self.unit.as_ref().filter(|it| it.is_certain && self.has_total) else {
+            return Vec::new();
+        };
+        let part = |unit: &String| {
+            let word = currency_name(unit).unwrap_or(unit);
+            word.chars().all(char::is_alphanumeric).then(|| Self {
+                name: format!("{}_in_{word}", self.name),
+                sql: format!("iif({}, {}, NULL)", field.condition(unit), self.sql),
+                unit: None,
+                ..*self
+            })
+        };
+        field.units.iter().filter_map(part).take(MAX_UNITS).collect()
+    }
 }
 
 impl DataProfile {
     /// Judges the events of a log, without those of its audit.
     pub(super) fn of(log: &Log) -> Self {
-        let (events, fields) = sampled_values(log);
+        let (events, fields) = sampled_values(log, u64::MAX);
+        let mut units = units_of(&fields, log);
         let streams = LazyCell::new(|| StreamSample::of(log));
         let mut profile = Self::default();
         let mut names = BTreeSet::from(["time", "position", "key", "events"].map(String::from));
@@ -76,7 +106,9 @@ impl DataProfile {
             if let Some(numbers) = measured {
                 profile.measures.push(MeasureColumn {
                     has_total: NumberMeaning::of(&name).has_total()
+                        && !has_several_signs(field)
                         && !streams.is_restated(&field.path),
+                    unit: units.remove(&field.path),
                     is_common: events * 9 <= numbers.len() * 10,
                     sql: number_sql(field),
                     name,
@@ -113,6 +145,7 @@ impl DataProfile {
             sql: format!("{} * {}", quantity.sql, price.sql),
             is_common: quantity.is_common && price.is_common,
             has_total: true,
+            unit: price.unit.clone().filter(|unit| unit.dimension == Dimension::Currency),
         })
     }
 }
@@ -137,6 +170,15 @@ fn column_name(path: &str) -> String {
 fn currency_sign(value: &Value) -> Option<char> {
     let Value::Text(text) = value else { return None };
     text.trim_start_matches([' ', '-']).chars().next().filter(|sign| "$£".contains(*sign))
+}
+
+/// Returns true if the values carry the signs of several currencies, as `$5` and `4 €` do.
+fn has_several_signs(field: &SeenValues) -> bool {
+    let sign = |value: &Value| {
+        let Value::Text(text) = value else { return None };
+        text.chars().find_map(|sign| currency_name(sign.encode_utf8(&mut [0; 4])))
+    };
+    1 < field.values.iter().filter_map(sign).collect::<BTreeSet<_>>().len()
 }
 
 /// Returns the number in a value, also in a text.

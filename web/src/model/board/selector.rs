@@ -33,6 +33,7 @@ impl<'a> MeasureSelector<'a> {
     pub(crate) fn options(&self) -> Vec<(MeasureChoice, String)> {
         let numbers = self.view.columns.iter().skip(1).filter(|column| {
             matches!(column.kind, ColumnKind::Amount | ColumnKind::Number)
+                && !column.has_mixed_units
                 && !(self.has_totals && column.name == EVENTS)
         });
         let mut all = vec![(MeasureChoice::Count, "Count".to_owned())];

@@ -33,7 +33,7 @@ fn two_changes_of_one_board_are_disputed_also_if_one_deletes_it() {
 
 #[test]
 fn a_tile_is_named_after_what_it_shows() {
-    let column = Some("revenue_cents".into());
+    let column = Some("revenue_eur_cents".into());
     let by = Some("region".into());
     let measure = Measure { view: "sales".into(), column, by, per: Divisor::One };
     let mut tile =

@@ -15,7 +15,7 @@ fn days(values: &[i32]) -> ChartPage {
         text: value.to_string(),
     };
     ChartPage {
-        column: "revenue_cents".into(),
+        column: "revenue_eur_cents".into(),
         unit_ms: Some(DAY_MS),
         bars: (0..).zip(values).map(bar).collect(),
         rest: 0,

@@ -8,7 +8,7 @@ fn money_is_money() {
     assert_eq!(change(-258.0, Unit::DollarCents), "−$2.58");
     assert_eq!(amount(-0.001, Unit::Money), "0.00");
     assert_eq!(short(2_000_000.0, 3_000_000.0, Unit::EuroCents), "€20k");
-    assert_eq!(cell("970770", Unit::of_column("SUM(total_cents)")), "€9,707.70");
+    assert_eq!(cell("970770", Unit::of_column("SUM(total_cents)")), "9,707.70");
     assert_eq!(words("revenue_usd_cents"), "revenue");
 }
 

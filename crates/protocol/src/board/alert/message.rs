@@ -14,6 +14,7 @@ impl Unit {
     pub const fn signs(self) -> (&'static str, &'static str, f64) {
         match self {
             Self::Plain | Self::Money => ("", "", 1.0),
+            Self::Cents => ("", "", 100.0),
             Self::Euro => ("€", "", 1.0),
             Self::EuroCents => ("€", "", 100.0),
             Self::Dollar => ("$", "", 1.0),

@@ -1,7 +1,7 @@
 //! The board for the views that are proposed for a log. It counts events: over time, by type and by other groups.
 //!
 //! Those views are either `records`, with a row for each event, or totals such as `events_by_type`. A sum takes the
-//! place of the count only if the events have a plain amount.
+//! place of the count only if the events have a plain amount in one unit. Otherwise each unit gets a number.
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -13,10 +13,13 @@ use super::{GENERIC_VIEWS, arranged, history, tile};
 use crate::board::plan::table;
 use crate::board::reader::MAX_LINES;
 use crate::board::{BoardSpec, ColumnKind, Kind, Measure, Reach, Size, TileSpec, ViewFacts};
-use crate::proposal::{RECORDS, TOTALS_PREFIX, plain_amount};
+use crate::proposal::{PlainAmount, RECORDS, TOTALS_PREFIX};
 
 /// The maximum number of groups that get a tile.
 const MAX_GROUPS: usize = 4;
+
+/// The number of small tiles that fit beside the large one.
+const MAX_NUMBERS: usize = 3;
 
 /// The ways to count the events.
 struct EventCounts<'a> {
@@ -70,18 +73,25 @@ pub(super) fn board(
     let EventCounts { all, mut grouped, listed } =
         EventCounts::of_records(engine, views).or_else(|| EventCounts::of_totals(views))?;
     grouped.sort_by_key(|it| it.by.as_deref() != Some("type"));
-    let amount = plain_amount(engine.log());
+    let amount = PlainAmount::of(engine.log());
+    let has_total = |view: &str, name: &String| {
+        let mut columns = views.iter().filter(|it| it.name == view).flat_map(|it| &it.columns);
+        columns.any(|it| it.name == *name && !it.has_mixed_units)
+    };
     let preselected = |count: &Measure| {
-        let view = views.iter().find(|view| view.name == count.view);
-        let amount = amount.clone().filter(|name| view.is_some_and(|it| it.has_column(name)));
-        Measure { column: amount.or_else(|| count.column.clone()), ..count.clone() }
+        let whole = amount.whole.iter().find(|name| has_total(&count.view, name));
+        Measure { column: whole.or(count.column.as_ref()).cloned(), ..count.clone() }
     };
     let main = preselected(&all);
     let history = history(engine, &main, clock_ms);
 
     let streams = views.iter().find(|view| view.has_streams && 1 < view.rows).map(ViewFacts::count);
-    let mut numbers: Vec<_> = [&main, &all].into_iter().chain(&streams).map(number).collect();
+    let parts = amount.parts.iter().filter(|name| has_total(&all.view, name));
+    let parts = parts.map(|name| Measure { column: Some(name.clone()), ..all.clone() });
+    let numbers = [main.clone(), all.clone()].into_iter().chain(parts).chain(streams);
+    let mut numbers: Vec<_> = numbers.map(|measure| number(&measure)).collect();
     numbers.dedup();
+    numbers.truncate(MAX_NUMBERS);
 
     let mut charts = Vec::new();
     if history.is_some() {

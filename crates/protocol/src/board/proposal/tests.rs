@@ -4,9 +4,11 @@ use serde_json::{Value, json};
 
 use crate::board::{
     BoardRange, BoardSpec, Divisor, Kind, Outline, TileAnswer, TileContent, TileQuestion,
-    TileReader, TileSpec,
+    TileReader, TileSpec, Unit,
 };
+use crate::inquiry::chart::chart;
 use crate::proposal::{propose, propose_table};
+use crate::session::ChartQuery;
 use everview_sync::definitions::{self, ANY_STREAM};
 
 /// Returns a table with a date before each row.
@@ -97,6 +99,65 @@ fn only_a_plain_amount_of_nearly_all_rows_takes_the_place_of_the_count() {
     let by_country =
         |day| format!("{},{}", ["a", "b"][usize::from(day % 2 == 0)], day + day % 2 * 100);
     assert_eq!(lead("country,total", by_country), "records = 60");
+}
+
+fn in_two_currencies(day: i64) -> String {
+    if day % 2 == 0 {
+        format!("JPY,{}", 100 * (1 + day % 3))
+    } else {
+        format!("usd,{}", 1 + day % 3)
+    }
+}
+
+#[test]
+fn amounts_in_several_currencies_are_totalled_apart() {
+    for (views, name) in PROPOSALS {
+        for header in ["currency,revenue", "in,revenue"] {
+            let screen = first_screen(&mut opened(&dated(header, in_two_currencies), "", views));
+            let numbers: Vec<_> = screen.iter().filter(|line| line.contains(" = ")).collect();
+            let count = format!("{name} = 60");
+            assert_eq!(numbers, [&count, "revenue_in_JPY = 6000", "revenue_in_USD = 60"]);
+            assert_eq!(screen.iter().filter(|it| it.contains("revenue")).count(), 2, "{screen:?}");
+        }
+        let weights = |day| format!("{},{}", ["kg", "lb"][usize::from(day % 2 == 0)], 1 + day % 3);
+        let screen = first_screen(&mut opened(&dated("of,amount", weights), "", views));
+        assert!(screen.contains(&"amount_in_kg = 60".into()), "{screen:?}");
+    }
+}
+
+#[test]
+fn a_rare_currency_that_comes_later_stays_out_of_the_total() {
+    let table = dated("currency,amount", |day| format!("USD,{}", 1 + day % 3));
+    let later = "1970-03-05,USD,0\n".repeat(6_000) + "1970-03-05,JPY,5000\n";
+    for (views, _) in PROPOSALS {
+        assert!(first_screen(&mut opened(&table, "", views))[0].ends_with(" = 120"));
+        let screen = first_screen(&mut opened(&table, &later, views));
+        assert!(!screen.concat().contains("5120"), "{screen:?}");
+    }
+}
+
+#[test]
+fn a_users_view_is_totalled_only_if_it_has_one_currency() {
+    let screen = |sql: &str| {
+        let mut engine = opened(&dated("currency,paid", in_two_currencies), "", propose_table);
+        let views = format!(
+            "[views.sales]\nkey = 'position'\non.'*'.set = {{ c = 'data.currency', n = 'data.paid' }}\n\
+             [views.sums]\nsql = \"SELECT {sql}\""
+        );
+        engine.define(&definitions::parse(&views).unwrap()).unwrap();
+        let query = ChartQuery { view: "sums".into(), column: None };
+        format!("{:?} {:?}", first_screen(&mut engine), chart(&engine, &query).map(|it| it.column))
+    };
+    let grouped = screen("c, SUM(n) AS takings FROM sales GROUP BY c");
+    assert!(!grouped.contains("takings"), "{grouped}");
+    assert!(!screen("SUM(n) AS takings FROM sales").contains("6060"));
+    assert!(screen("SUM(n) AS takings FROM sales WHERE c = 'JPY'").contains(" = 6000"));
+}
+
+#[test]
+fn cents_have_a_currency_only_if_their_name_says_so() {
+    let units = ["total_cents", "total_eur_cents", "cents_usd"].map(Unit::of_column);
+    assert_eq!(units, [Unit::Cents, Unit::EuroCents, Unit::DollarCents]);
 }
 
 /// Returns an engine with the views that are proposed for 300 events in 50 streams, and one of the audit.

@@ -55,3 +55,12 @@ fn a_price_is_proposed_as_an_average() {
     assert_eq!(names, ["average_price_by_day", "events_by_day", "average_price_by_odd_name"]);
     assert!(ViewDraft::proposed(&[], None).is_empty());
 }
+
+#[test]
+fn prices_in_several_currencies_are_only_counted() {
+    let mut known = pay();
+    let currency = FieldFacts { path: "data.currency".into(), different: 2, ..Default::default() };
+    known.fields.push(currency);
+    let proposed = ViewDraft::proposed(&[known], Some(100 * 86_400_000));
+    assert!(proposed.iter().all(|it| it.work.field() != Some("data.price")), "{proposed:?}");
+}
