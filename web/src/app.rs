@@ -252,7 +252,7 @@ fn EventDrawer() -> impl IntoView {
         let is_open = event.with(Option::is_some);
         is_open.then(|| {
             let event = Signal::derive(move || event.get().unwrap_or_else(nothing));
-            view! { <Drawer event stream_link=link head calls /> }
+            view! { <Drawer event stream_link=link head calls is_simulated=untrack(|| store.is_simulation()) /> }
         })
     })
 }

@@ -37,6 +37,8 @@ pub(crate) fn Drawer(
     #[prop(into)]
     head: Signal<u64>,
     calls: DrawerCalls,
+    /// True if the log is that of the simulation.
+    is_simulated: bool,
 ) -> impl IntoView {
     let is_raw = RwSignal::new(false);
     let zone = Zone::of_page();
@@ -80,7 +82,7 @@ pub(crate) fn Drawer(
                 </button>
             </div>
             <dl class="facts">{part(move || event.with(|event| facts(event, zone, stream_link.get())))}</dl>
-            <WhatIfForms event on_fork=calls.what_if />
+            <WhatIfForms event on_fork=calls.what_if has_decider=is_simulated />
             <div class="tabs" role="group" aria-label="How the event is shown">
                 {tab("Data", false)} {tab("Raw", true)}
             </div>

@@ -52,7 +52,7 @@ const PARTS: [MappingPart; 8] = [
     },
     MappingPart {
         label: "Id",
-        hint: "unique; a second event with the same id is a duplicate",
+        hint: "unique; a repeated event is dropped, also in another file",
         of: |mapping, _| mapping.id.clone(),
         set: |mapping, _, field| mapping.id = field,
         without: "the place in the file",

@@ -13,6 +13,8 @@ pub(crate) fn WhatIfForms(
     /// Called with the change.
     #[prop(into)]
     on_fork: Callback<WhatIf>,
+    /// True if the dashboard has the decider of the log's commands, as it has that of its simulation.
+    has_decider: bool,
 ) -> impl IntoView {
     let changed = RwSignal::new(String::new());
     let added_type = RwSignal::new(String::new());
@@ -88,17 +90,19 @@ pub(crate) fn WhatIfForms(
                 <textarea id="what-if-added" rows="5" spellcheck="false" bind:value=added></textarea>
                 <button type="submit" class="button">"Add it"</button>
             </form>
-            <form on:submit=command>
-                <label for="what-if-command">"A command was sent after it"</label>
-                <select id="what-if-command" on:change:target=move |event| choose(event.target().value())>
-                    {shop::commands().into_iter().map(|it| option(it.command_type)).collect_view()}
-                </select>
-                <label for="what-if-order">"about order"</label>
-                <input id="what-if-order" type="text" required bind:value=sent_stream />
-                <label for="what-if-data">"with"</label>
-                <textarea id="what-if-data" rows="5" spellcheck="false" bind:value=sent_data></textarea>
-                <button type="submit" class="button">"Send it"</button>
-            </form>
+            {has_decider.then(|| view! {
+                <form on:submit=command>
+                    <label for="what-if-command">"A command was sent after it"</label>
+                    <select id="what-if-command" on:change:target=move |event| choose(event.target().value())>
+                        {shop::commands().into_iter().map(|it| option(it.command_type)).collect_view()}
+                    </select>
+                    <label for="what-if-order">"about order"</label>
+                    <input id="what-if-order" type="text" required bind:value=sent_stream />
+                    <label for="what-if-data">"with"</label>
+                    <textarea id="what-if-data" rows="5" spellcheck="false" bind:value=sent_data></textarea>
+                    <button type="submit" class="button">"Send it"</button>
+                </form>
+            })}
         </details>
     }
 }

@@ -1,6 +1,9 @@
-//! A file of made-up orders, for those who have no events at hand.
+//! A file of made-up orders, for those who have no events at hand. It brings its own views and board.
 
-use everview_core::orders::OrderStream;
+use everview_core::orders::{OrderStream, VIEWS};
+use everview_sync::definitions::ANY_STREAM;
+
+use super::opening::OwnViews;
 
 #[cfg(test)]
 mod tests;
@@ -13,6 +16,16 @@ const EVENTS: usize = 12_000;
 /// The factor by which time passes more slowly than in the busy shop, so that the orders take some
 /// weeks.
 const SLOWER: i64 = 1_700;
+
+/// Returns the definitions of the made-up shop, which the simulation runs too.
+pub(super) fn shop_definitions() -> String {
+    format!("{}\n\n{ANY_STREAM}", VIEWS.trim_end())
+}
+
+/// Returns the views and the board that come with the file.
+pub(super) fn example_views() -> OwnViews {
+    OwnViews { definitions: shop_definitions(), boards: include_str!("example/boards.json").into() }
+}
 
 /// Returns the file: a line of CloudEvents for each event.
 pub(super) fn example() -> String {

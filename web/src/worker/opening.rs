@@ -77,6 +77,15 @@ pub(super) struct FileOpener {
     begun: f64,
     /// The state that lasts from file to file, if there are several.
     series: Option<FileSeries>,
+    /// The views that come with the file. Without them, some are proposed.
+    own_views: Option<OwnViews>,
+}
+
+/// The definitions and boards that come with a file.
+pub(super) struct OwnViews {
+    pub(super) definitions: String,
+    /// The boards as JSON; empty if there are none.
+    pub(super) boards: String,
 }
 
 struct ActiveRead {
@@ -192,7 +201,13 @@ impl FileOpener {
             is_shown: false,
             begun: now,
             series: None,
+            own_views: None,
         }
+    }
+
+    /// Gives the file views of its own, in place of proposed ones.
+    pub(super) fn with_views(self, views: OwnViews) -> Self {
+        Self { own_views: Some(views), ..self }
     }
 
     /// Returns the name of the file.
@@ -252,7 +267,7 @@ impl FileOpener {
             source,
             engine,
             definitions,
-            boards: String::new(),
+            boards: self.own_views.as_ref().map(|it| it.boards.clone()).unwrap_or_default(),
             forks: Vec::new(),
             is_stored: false,
             report: ReadReport::default(),
@@ -449,7 +464,10 @@ impl FileOpener {
         };
         if reading.engine.head() == Position::START {
             let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
-            reading.definitions = proposal_for(glance.log(), longer.max(1));
+            reading.definitions = match &self.own_views {
+                Some(views) => views.definitions.clone(),
+                None => proposal_for(glance.log(), longer.max(1)),
+            };
             define(&mut reading);
         }
         reading.engine.read(&mut reading.reader, &self.start);

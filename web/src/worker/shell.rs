@@ -29,7 +29,7 @@ use gloo::timers::future::TimeoutFuture;
 use wasm_bindgen_futures::spawn_local;
 use web_sys::{Blob, File};
 
-use super::example::{EXAMPLE, example};
+use super::example::{EXAMPLE, example, example_views};
 use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
 use super::session::Session;
@@ -358,7 +358,7 @@ pub(super) fn open_example(shell: &Rc<Shell>) {
         Ok(file) => {
             let total = Some(size(&file));
             let opening = FileOpener::new(EXAMPLE.to_owned(), None, total, js_sys::Date::now());
-            open_blob(shell, opening, &file, VecDeque::new());
+            open_blob(shell, opening.with_views(example_views()), &file, VecDeque::new());
         }
         Err(error) => fail(shell, EXAMPLE, &StreamError::from(error)),
     }

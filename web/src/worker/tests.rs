@@ -13,30 +13,15 @@ mod page;
 mod regions;
 mod replay;
 mod several_files;
+mod shop_file;
 mod snapshot;
 mod travel;
 
 use everview_core::Position;
 
-use super::opening::{FileOpener, OpenedLog, OpeningError, OpeningStep};
+use super::opening::{FileOpener, OpeningStep};
 use super::session::Session;
-
-/// Opens a file that needs no mapping.
-fn opened(name: &str, bytes: &[u8]) -> Result<OpenedLog, OpeningError> {
-    let mut opening = FileOpener::new(name.into(), None, None, 0.0);
-    opening.feed(bytes);
-    opening.end();
-    loop {
-        match opening.step(None)? {
-            OpeningStep::Again => {}
-            OpeningStep::Done => return opening.finish(),
-            OpeningStep::Hungry => panic!("the end was told"),
-            OpeningStep::Asks(question) | OpeningStep::Unreadable(question, _) => {
-                panic!("it asks: {question:?}")
-            }
-        }
-    }
-}
+use shop_file::{opened, shop_opener};
 
 /// Returns a file with events of orders, each of which is placed and gets an item.
 fn orders(events: u32) -> String {

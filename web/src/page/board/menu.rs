@@ -254,7 +254,7 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         (kind.get() != Kind::Query).then(|| view! {
             <label class="field">
                 <span>"Only where"</span>
-                <input spellcheck="false" placeholder="status <> 'cancelled'" prop:value=Signal::derive(move || slot.tile.with(|it| it.filter.clone())) on:change=set />
+                <input spellcheck="false" placeholder="column <> 'value'" prop:value=Signal::derive(move || slot.tile.with(|it| it.filter.clone())) on:change=set />
             </label>
         })
     };

@@ -23,7 +23,7 @@ pub(crate) fn Filters() -> impl IntoView {
                 aria-label="Text in the event, or a condition"
                 aria-describedby="filter-advice"
                 spellcheck="false"
-                placeholder="Text, or a condition: data.quantity > 2"
+                placeholder="Text, or a condition: data.size > 2"
                 title="Filter the events ( / )"
                 prop:value=Signal::derive(text)
                 on:input:target=move |event| {

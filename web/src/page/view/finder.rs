@@ -58,7 +58,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
                     id="condition"
                     type="text"
                     aria-label="Condition over the columns of a row"
-                    placeholder="such as  total_cents > 5000 AND status = 'paid'"
+                    placeholder="A condition in SQL, such as  column > 100"
                     spellcheck="false"
                     autocomplete="off"
                     prop:value=move || store.travel().condition.get()

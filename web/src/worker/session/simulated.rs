@@ -9,11 +9,31 @@ use everview_sync::definitions;
 
 use super::{Session, SessionMode};
 use crate::worker::cluster::Cluster;
+use crate::worker::example::shop_definitions;
 use crate::worker::opening::OpenedLog;
-use crate::worker::proposal::{REGIONS, proposal};
 use crate::worker::saved_session::ReadReport;
 use crate::worker::shell;
 use crate::worker::study::StudyRun;
+
+/// The views over the rows of regions with a log each. They read the merged log.
+const REGIONS: &str = r#"# Rows as the merged log has them. Every region comes to the same, once it knows the same changes.
+# Which of two changes at once is kept, and why, the page of conflicts tells by the rule of the field.
+
+[views.rows]
+key = "subject"
+[[views.rows.on.Written]]
+set = { last_field = "data.field", last_value = "data.value", last_by = "source", last_time = "time" }
+add = { writes = "1" }
+[[views.rows.on.Written]]
+when = "data.field = 'note'"
+set = { note = "data.value" }
+
+[views.writes]
+key = ["source", "data.field"]
+[views.writes.on.Written]
+set = { last_time = "time" }
+add = { writes = "1" }
+"#;
 
 /// The longest scenario, in bytes.
 const MAX_SCENARIO_BYTES: usize = 100_000;
@@ -62,10 +82,13 @@ impl Session {
     fn follow_cluster(&mut self, source: Source, mut cluster: Cluster) {
         let mut engine = Engine::new(Limits::default());
         cluster.feed(&mut engine);
-        let definitions =
-            if cluster.is_regional() { REGIONS.to_owned() } else { proposal(cluster.is_shop()) };
+        let definitions = match () {
+            () if cluster.is_regional() => REGIONS.to_owned(),
+            () if cluster.is_shop() => shop_definitions(),
+            () => definitions::ANY_STREAM.to_owned(),
+        };
         if let Ok(parsed) = definitions::parse(&definitions) {
-            // The proposal is part of this program, and tests check that it is valid.
+            // These definitions are part of this program, and tests check that they are valid.
             let defined = engine.define(&parsed);
             debug_assert_eq!(defined, Ok(()));
             cluster.define(&parsed);

@@ -83,7 +83,7 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
 
 /// Reads a file as far as a session accepts it, and discards the result.
 fn read(session: &mut Session, bytes: &str) -> Result<(), OpeningError> {
-    let mut opening = FileOpener::new("orders.ndjson".into(), None, None, 0.0);
+    let mut opening = super::shop_opener("orders.ndjson");
     opening.feed(bytes.as_bytes());
     opening.end();
     while !matches!(session.read_on(&mut opening)?, OpeningStep::Done) {}

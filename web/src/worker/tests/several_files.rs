@@ -45,7 +45,8 @@ fn files_become_one_log_and_only_other_fields_are_asked_about() {
     let types: Vec<_> = engine.log().after(Position::START).map(|it| it.event_type).collect();
     assert_eq!(types, ["Began", "Paid", "Ended", "OrderPlaced"]);
     assert_eq!(engine.log().time(Position::new(3)), "2026-01-03 11:00".parse().ok());
-    assert_eq!(engine.view("orders").unwrap().rows().count(), 1);
+    let views: Vec<_> = engine.views().map(|view| view.name().to_owned()).collect();
+    assert_eq!(views, ["records", "streams", "events_by_type"], "no type brings views of its own");
     let losses = opening.losses().unwrap();
     let expected =
         "empty.csv was left out: it is empty. c.csv has 1 refused record. e.pdf was left out: ";
