@@ -10,6 +10,8 @@
 //! - `column`, `date`, `figure`, `format` and `unit` format values.
 //! - `health`, `nodes`, `real_incident` and `uptime` describe real nodes, and `incident` and
 //!   `quorum` simulated ones. `release` describes dry runs and versions of the definitions.
+//! - `view_text` finds and replaces one view in the definitions, and `view_edit` is the view that the
+//!   builder edits.
 //! - `form` turns the JSON Schema of a command into fields, and their texts into JSON.
 //!   `conflict` reads the conflicts between real regions.
 
@@ -53,5 +55,7 @@ pub(crate) mod tour;
 pub(crate) mod track;
 pub(crate) mod unit;
 pub(crate) mod uptime;
+pub(crate) mod view_edit;
+pub(crate) mod view_text;
 pub(crate) mod virtual_list;
 pub(crate) mod why;

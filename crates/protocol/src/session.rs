@@ -53,7 +53,7 @@ pub use connection::{
     Absence, CaughtUp, Condition, ConnectionState, KnownCommand, KnownField, NodeReport,
 };
 pub use diff::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
-pub use draft::DraftRequest;
+pub use draft::{DraftRequest, ViewEdit, ViewPreview, ViewProblem};
 pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState, StreamList};
 pub use everview_sync::wire::{
     ConflictState, FailoverState, IncidentMoment, IncidentState, Phase, VersionState,
@@ -412,6 +412,8 @@ pub enum Reply {
     Differing(Vec<String>),
     /// To [`Request::Definitions`].
     Definitions(String),
+    /// To [`DraftRequest::Preview`], and to [`DraftRequest::Keep`] if the view has a problem.
+    Preview(Result<Box<ViewPreview>, ViewProblem>),
     /// To [`DraftRequest::DryRun`].
     DryRun(Result<Box<crate::release::DryRun>, crate::release::Mistake>),
     /// To [`Request::Define`], [`Request::Scenario`], [`Request::Inject`] and [`Request::Regions`]

@@ -74,9 +74,7 @@ impl Engine {
     #[doc(hidden)]
     #[wasm_bindgen(js_name = outlineModule)]
     pub fn outline_module(&mut self, definitions: &str) -> Result<String, JsValue> {
-        let parsed = definitions::parse(definitions)
-            .map_err(|error| module_errors::of_reading(definitions, error))
-            .map_err(with_code(Code::DefinitionsInvalid))?;
+        let parsed = parse(definitions)?;
         self.redefine(|engine| engine.define(&parsed))?
             .map_err(|error| module_errors::of_defining(definitions, &error))
             .map_err(with_code(Code::DefinitionsInvalid))?;
@@ -507,7 +505,11 @@ fn summary(engine: &core::Engine, view: core::View<'_>) -> ViewSummary {
 }
 
 pub(crate) fn parse(definitions: &str) -> Result<core::Definitions, JsValue> {
-    definitions::parse(definitions).map_err(with_code(Code::DefinitionsInvalid))
+    // An object comes as one line of JSON, whose columns its author has never seen.
+    let is_object = definitions.starts_with('{') && !definitions.contains('\n');
+    let reword =
+        |error| if is_object { module_errors::of_reading(definitions, error) } else { error };
+    definitions::parse(definitions).map_err(reword).map_err(with_code(Code::DefinitionsInvalid))
 }
 
 /// Converts a key.

@@ -2,7 +2,7 @@
 
 import type { Completion, CompletionContext, CompletionResult } from "@codemirror/autocomplete";
 import { StringStream } from "@codemirror/language";
-import { AGGREGATES, FUNCTIONS, KEYWORDS, type Place, start, token } from "./language.js";
+import { AGGREGATES, BARE_SQL, FUNCTIONS, KEYWORDS, type Place, start, token } from "./language.js";
 
 /** The views with their columns, and the event types with their fields. */
 export type Names = Record<"view" | "type", Map<string, string[]>>;
@@ -42,7 +42,7 @@ export function complete(context: CompletionContext, names: Names): CompletionRe
     typed || context.explicit || line.endsWith(".") ? { from: context.pos - typed.length, options } : null;
 
   const type = line.match(/\bon\.(?:(["'])(?:[^"']*,\s*)?([^"',]*)|([\w-]*))$/);
-  if (type && (isName || !quotes || type[1] === quotes)) {
+  if (type && quotes !== BARE_SQL && (isName || !quotes || type[1] === quotes)) {
     const quoted = (it: Completion) => (type[1] || /^[\w-]+$/.test(it.label) ? it : { ...it, apply: `"${it.label}"` });
     return result(type[2] ?? type[3], offer(names.type.keys(), "event type").map(quoted));
   }
@@ -63,7 +63,7 @@ export function complete(context: CompletionContext, names: Names): CompletionRe
   if (/^\d/.test(typed)) return null;
   const words = [...calls(FUNCTIONS), ...offer(KEYWORDS, "", -1)];
   const key = [...before.matchAll(/(\w+)"?\s*[=:]\s*(?:"|''')/g)].at(-1);
-  if (key?.[1] !== "sql") {
+  if (quotes !== BARE_SQL && key?.[1] !== "sql") {
     const clause = /\bon\./.test(line) ? line : section.split("\n")[0];
     const read = [...names.type].filter(([name]) => clause.includes(name));
     const fields = (read.length > 0 ? read : [...names.type]).flatMap(([, paths]) => paths);
@@ -71,7 +71,10 @@ export function complete(context: CompletionContext, names: Names): CompletionRe
   }
   const views = offer(names.view.keys(), "view");
   if (/\b(from|join)\s+\w*$/i.test(before)) return result(typed, views);
-  const query = context.state.sliceDoc(key.index).split(/\n\[/)[0].split(/\W+/);
+  const query = context.state
+    .sliceDoc(quotes === BARE_SQL ? 0 : key?.index)
+    .split(/\n\[/)[0]
+    .split(/\W+/);
   const sources = [...names.view].filter(([name]) => name !== view && query.includes(name));
   const known = (sources.length > 0 ? sources : [...names.view]).flatMap(([, all]) => all);
   const last = typed.slice(typed.lastIndexOf(".") + 1);

@@ -1,6 +1,6 @@
 /*! Contains CodeMirror, copyright Marijn Haverbeke and others, under the MIT licence: https://codemirror.net */
 
-// The element `everview-editor`. The page sets its attributes, and hears `input`, `change`, `submit` and `compared`.
+// The element `everview-editor`. The page sets its attributes, and hears `input`, `submit` and `compared`.
 //
 // It has a shadow root, since only there CodeMirror adds its styles in a way that the content security policy allows.
 
@@ -29,7 +29,6 @@ class Editor extends HTMLElement {
 
   #view?: EditorView;
   #comparison = new Compartment();
-  #hasUntoldEdits = false;
 
   /** The text. */
   get value(): string {
@@ -133,14 +132,9 @@ class Editor extends HTMLElement {
 
   #hear(update: ViewUpdate) {
     if (update.docChanged && !update.transactions.some((it) => it.annotation(fromPage))) {
-      this.#hasUntoldEdits = true;
       this.#tell("input");
     }
     if (update.startState.field(changes).hunks !== update.state.field(changes).hunks) this.#tell("compared");
-    if (update.focusChanged && !update.view.hasFocus && this.#hasUntoldEdits) {
-      this.#hasUntoldEdits = false;
-      this.#tell("change");
-    }
   }
 }
 

@@ -1,4 +1,4 @@
-// The colours of definitions: TOML or JSON, and the SQL in their texts.
+// The colours of definitions: TOML or JSON, and the SQL in their texts or by itself.
 
 import { HighlightStyle, StreamLanguage, type StringStream, syntaxHighlighting } from "@codemirror/language";
 import { tags } from "@lezer/highlight";
@@ -28,9 +28,13 @@ export interface Place {
   /** True if that text is a name, as in `on."a.b"`. */
   isName: boolean;
   isInHeader: boolean;
+  hasBegun: boolean;
 }
 
-export const start = (): Place => ({ quotes: "", isName: false, isInHeader: false });
+/** Stands for the quotes around a query that is written by itself. No line has them. */
+export const BARE_SQL = "\n\n";
+
+export const start = (): Place => ({ quotes: "", isName: false, isInHeader: false, hasBegun: false });
 
 /** Reads the next token, and returns its kind. */
 export function token(stream: StringStream, place: Place): string | null {
@@ -39,6 +43,8 @@ export function token(stream: StringStream, place: Place): string | null {
     if (place.quotes.length === 1) place.quotes = "";
   }
   if (stream.eatSpace()) return null;
+  if (!place.hasBegun && stream.match(/^(select\b|with\b|--)/i, false)) place.quotes = BARE_SQL;
+  place.hasBegun = true;
   if (place.quotes) return inText(stream, place);
   if (stream.match(/^#.*/)) return "comment";
   if (

@@ -7,7 +7,6 @@ use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
 use crate::reactive::{depend_on, part, react};
 use crate::store::Store;
 
@@ -93,9 +92,8 @@ pub(crate) fn CodeEditor(
     #[prop(into)] text: Signal<String>,
     /// Called with the text whenever it changes.
     on_write: Callback<String>,
-    /// Called when the user is done: with Ctrl+Enter or, if `is_eager`, on leaving the text.
+    /// Called when the user presses Ctrl+Enter.
     on_done: Callback<()>,
-    #[prop(optional)] is_eager: bool,
     #[prop(optional)] annotations: Annotations,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
@@ -123,12 +121,11 @@ pub(crate) fn CodeEditor(
     let on_event = move |event: &web_sys::Event| match &*event.type_() {
         "input" => on_write.run(event_target_value(event)),
         "compared" => counts.set(element().and_then(|it| it.counts()).unwrap_or_default()),
-        "change" if !is_eager => {}
         _ => on_done.run(()),
     };
     react(move || {
         let Some(frame) = frame.get() else { return };
-        let names = ["input", "change", "submit", "compared"];
+        let names = ["input", "submit", "compared"];
         listeners.set_value(names.map(|name| EventListener::new(&frame, name, on_event)).into());
     });
     // Marks refer to the text, so they come last.
@@ -157,47 +154,4 @@ pub(crate) fn CodeEditor(
             <everview-editor id=ID label=label><p class="empty">{part(waiting)}</p></everview-editor>
         </div>
     }
-}
-
-/// An editor of views that the tab shows at once, with the names in them that no event has.
-#[component]
-pub(crate) fn Editor(
-    /// The accessible name.
-    label: &'static str,
-    #[prop(into)] text: Signal<String>,
-    /// Called with the text whenever it changes.
-    #[prop(into)]
-    on_write: Callback<String>,
-    /// Called when the user is done: with Ctrl+Enter or, if `is_eager`, on leaving the text.
-    #[prop(into)]
-    on_done: Callback<()>,
-    #[prop(optional)] is_eager: bool,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let generation =
-        Memo::new(move |_| store.session.with(|open| open.as_ref().map(|open| open.generation)));
-    view! {
-        <CodeEditor label text on_write on_done is_eager />
-        <Misspelt generation />
-    }
-}
-
-/// The names in the views that no event has, each with the closest one.
-#[component]
-fn Misspelt(generation: Memo<Option<u32>>) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let found = RwSignal::new(Vec::<String>::new());
-    react(move || {
-        let _ = generation.get();
-        store.ask(Request::Misspelt, move |reply| {
-            if let Reply::Misspelt(names) = reply {
-                found.try_set(names);
-            }
-        });
-    });
-    let warning = |words: String| {
-        view! { <li><Badge tone=Signal::stored(Tone::Warn) word=Signal::stored(words) /></li> }
-    };
-    let list = move || found.get().into_iter().map(warning).collect_view();
-    view! { <div id="misspelt" role="status"><ul class="checks">{part(list)}</ul></div> }
 }

@@ -1,15 +1,16 @@
-//! The draft of the definitions. The tab keeps it for its source, also through a reload.
+//! The draft of the definitions, and the view in the builder. The tab keeps both for their source, also
+//! through a reload.
 
 use everview_protocol::release::Releases;
-use everview_protocol::session::{DraftRequest, Reply, Request};
+use everview_protocol::session::{DraftRequest, Reply, Request, ViewEdit};
 use gloo::storage::{SessionStorage, Storage as _};
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
-use super::publishing::{InUse, editable};
-use crate::model::release::line_of_view;
+use super::publishing::InUse;
 use crate::model::route::SourceLink;
+use crate::model::view_edit::TypedView;
 
 /// Definitions that are not in use.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,25 +64,62 @@ impl Store {
         self.editing().draft.set(draft);
     }
 
-    /// Adds the definition of a view to the node's draft, and opens that.
-    pub(crate) fn add_to_draft(self, view: String, definition: String) {
-        spawn_local(async move {
-            let InUse { text, .. } = match self.definitions_in_use().await {
-                Ok(in_use) => in_use,
-                Err(error) => return self.notice.set(Some(format!("No draft was made: {error}."))),
-            };
-            self.restore_draft();
-            let new = || DraftText { base: text.clone(), text, reason: String::new() };
-            let draft = self.editing().draft.get_untracked().unwrap_or_else(new);
-            let request = DraftRequest::Add { text: draft.text.clone(), addition: definition };
-            self.ask(Request::Draft(request), move |reply| {
-                let Reply::Definitions(text) = reply else { return };
-                // A view of that name is shown as it is.
-                if line_of_view(&draft.text, &view).is_none() {
-                    self.keep_draft(Some(DraftText { text: editable(text), ..draft }));
+    /// Loads the definitions that an edited view goes into: on a server those of the draft, if there is one.
+    pub(crate) fn with_edited_definitions(self, then: impl FnOnce(String) + 'static) {
+        if !self.is_server() {
+            return self.ask(Request::Definitions, move |reply| {
+                if let Reply::Definitions(text) = reply {
+                    then(text);
                 }
-                self.go(&self.route.get_untracked().on_draft(&view));
             });
+        }
+        self.restore_draft();
+        if let Some(draft) = self.editing().draft.get_untracked() {
+            return then(draft.text);
+        }
+        spawn_local(async move {
+            match self.definitions_in_use().await {
+                Ok(InUse { text, .. }) => then(text),
+                Err(error) => self.notice.set(Some(format!("No view can be edited: {error}."))),
+            }
         });
+    }
+
+    /// Puts an edited view among the views of the tab, or into the draft that it names.
+    pub(crate) fn keep_view(self, edit: ViewEdit, on_reply: impl FnOnce(Reply) + 'static) {
+        let base = edit.draft.clone().unwrap_or_default();
+        self.ask(Request::Draft(DraftRequest::Keep(edit)), move |reply| {
+            if let Reply::Definitions(text) = &reply {
+                let text = text.clone();
+                self.keep_draft(Some(match self.editing().draft.get_untracked() {
+                    Some(draft) => DraftText { text, ..draft },
+                    None => DraftText { text, base, reason: String::new() },
+                }));
+            }
+            on_reply(reply);
+        });
+    }
+
+    fn typed_view_key(self, replaces: Option<&str>) -> Option<String> {
+        Some(format!("{}:view:{}", self.draft_key()?, replaces.unwrap_or_default()))
+    }
+
+    /// Returns what was left in the builder, for a view that is changed or for a new one.
+    pub(crate) fn typed_view(self, replaces: Option<&str>) -> Option<TypedView> {
+        let [words, text, default_name]: [String; 3] =
+            SessionStorage::get(self.typed_view_key(replaces)?).ok()?;
+        Some(TypedView { words, text, default_name })
+    }
+
+    /// Holds the content of the builder through a reload or a visit to another page, or forgets it.
+    pub(crate) fn hold_typed_view(self, replaces: Option<&str>, typed: Option<&TypedView>) {
+        match (self.typed_view_key(replaces), typed) {
+            // If the browser stores nothing, the text lasts until the builder is left.
+            (Some(key), Some(TypedView { words, text, default_name })) => {
+                drop(SessionStorage::set(key, [words, text, default_name]));
+            }
+            (Some(key), None) => SessionStorage::delete(key),
+            (None, _) => {}
+        }
     }
 }

@@ -18,7 +18,7 @@ pub(crate) struct InUse {
 }
 
 /// Returns a text in a form that can be edited: the JSON of a module is a single line.
-pub(super) fn editable(text: String) -> String {
+fn editable(text: String) -> String {
     if text.starts_with('{') && !text.trim_end().contains('\n') { indented(&text) } else { text }
 }
 

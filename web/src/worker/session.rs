@@ -9,6 +9,7 @@
 
 mod arriving;
 mod boards;
+mod building;
 mod defining;
 mod drafting;
 mod followed;
@@ -77,6 +78,7 @@ pub(super) struct Session {
     /// The previous definitions.
     previous: Option<String>,
     dry_run: Option<Box<drafting::DraftReplay>>,
+    preview: Option<Box<building::Preview>>,
     is_following: bool,
     generation: u32,
     rewinds: u32,
@@ -125,6 +127,7 @@ impl Session {
             builder: None,
             previous: None,
             dry_run: None,
+            preview: None,
             is_following: true,
             generation: 0,
             rewinds: 0,
@@ -160,6 +163,7 @@ impl Session {
         self.previous = None;
         self.end_build(Reply::Done);
         self.end_dry_run();
+        self.end_preview();
         self.mode = SessionMode::File { was_sorted: false };
         self.is_following = true;
         self.generation += 1;
@@ -268,6 +272,7 @@ impl Session {
             self.list.work(log, is_due);
         }
         let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
+        let is_busy = self.fold_preview(is_due) || is_busy;
         let is_busy = self.replay_draft(is_due) || is_busy;
         let is_busy = self.study_on(is_due) || is_busy;
         self.build_past(is_due) || is_busy

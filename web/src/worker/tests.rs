@@ -4,6 +4,7 @@ use everview_protocol::session::{
 };
 
 mod budget;
+mod building;
 mod capsule;
 mod defining;
 mod followed;

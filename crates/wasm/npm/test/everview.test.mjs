@@ -200,6 +200,9 @@ test("errors have codes, and those of a query are thrown where its rows are read
   await until(wrong, () => wrong.isReady);
   assert.throws(() => wrong.rows, { code: "view-unknown" });
   await assert.rejects(Everview.open({ views: { orders: { sql: "SELECT" } } }), { code: "definitions-invalid" });
+  const counts = { key: "subject", on: { Added: { add: { n: 1 } } } };
+  const message = /^views\.counts\.on\.Added\.add\.n: invalid type: integer `1`, expected a string$/;
+  await assert.rejects(Everview.open({ views: { counts } }), { code: "definitions-invalid", message });
   for (const views of [null, 7, [], { orders: null }, { orders: 7 }]) {
     await assert.rejects(Everview.open({ views }), { code: /argument-invalid|definitions-invalid/ });
   }

@@ -1,7 +1,8 @@
 //! Writes the changes of a draft as TypeScript, in the form that `defineApp` takes.
 
 use everview_core::json::{Json, quote};
-use everview_sync::definitions::with_toml;
+
+use crate::model::view_text::compact_json;
 
 /// The parts that an application declares as a definitions file does.
 const SECTIONS: [&str; 6] = ["views", "upcasters", "tables", "events", "slices", "reactions"];
@@ -36,11 +37,6 @@ pub(crate) fn changes_for_application(in_use: &str, draft: &str) -> Option<Strin
         }
     }
     Some(text).filter(|text| !text.is_empty())
-}
-
-/// Returns a definitions file in either syntax as JSON without blanks.
-fn compact_json(text: &str) -> String {
-    if text.trim_start().starts_with('{') { with_toml(text, "") } else { with_toml("{}", text) }
 }
 
 fn quoted(text: &str) -> String {

@@ -11,7 +11,7 @@ use crate::component::noticed::NoticedButton;
 use crate::dom::{close_elsewhere, copy, save};
 use crate::model::chart::sentence;
 use crate::model::format::{counted, position};
-use crate::model::route::{self, ViewForm};
+use crate::model::route::{self, Route, ViewForm};
 use crate::model::sheet::upper;
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -68,7 +68,7 @@ pub(super) fn ViewHead(
                 <When is_true=has_chart>
                     <div class="tabs" role="group" aria-label="Show as">{ViewForm::ALL.map(tab).collect_view()}</div>
                 </When>
-                <a class="button button-quiet" href=Signal::derive(move || store.route.with(|route| route.on_draft(&name.get_value()).to_string()))>"Change this view"</a>
+                <a class="button button-quiet" href=Signal::derive(move || store.route.with(|route| Route { edited: Some(name.get_value()), ..route.on(route::Page::Build) }.to_string()))>"Change this view"</a>
                 <button
                     type="button"
                     class="button button-quiet"

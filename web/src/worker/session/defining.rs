@@ -9,10 +9,6 @@ use super::Session;
 /// The number of events that are folded into new views between two checks of the clock.
 const BUILT: usize = 5_000;
 
-/// The reason why views cannot be defined while a fork is shown.
-const FORK_IS_SHOWN: &str =
-    "another future is looked at: go back to the log itself to define its views";
-
 impl Session {
     /// Returns the text of the definitions: of those that are being built, if there are any.
     pub(super) fn definitions(&self) -> &str {
@@ -24,9 +20,6 @@ impl Session {
             Ok(parsed) => parsed,
             Err(error) => return Reply::Invalid(error.to_string()),
         };
-        if self.fork_set.current().is_some() {
-            return Reply::Invalid(FORK_IS_SHOWN.into());
-        }
         if let Err(error) = self.fork_set.root_mut().begin_define(&parsed) {
             let log = Some(self.fork_set.root().log());
             return Reply::Invalid(Mistake::of_defining(&text, &error, log).message);
@@ -72,9 +65,6 @@ impl Session {
     }
 
     pub(super) fn undo_define(&mut self) -> Reply {
-        if self.fork_set.current().is_some() {
-            return Reply::Impossible(FORK_IS_SHOWN.into());
-        }
         let engine = self.fork_set.root_mut();
         let Some(text) = self.previous.clone().filter(|_| engine.undo_define()) else {
             return Reply::Impossible("the views were never defined otherwise".into());
@@ -104,7 +94,12 @@ impl Session {
     fn show_built(&mut self, text: String) {
         self.previous = Some(std::mem::replace(&mut self.definitions, text));
         self.keep_again();
+        // A fork that is made again begins at the playhead of the log itself.
+        let position = self.fork_set.engine().position();
         self.fork_set.make_again();
+        if self.fork_set.current().is_some() {
+            self.fork_set.engine_mut().seek(position);
+        }
         self.keep_budget();
         self.generation += 1;
         self.diff.clear();

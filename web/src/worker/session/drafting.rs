@@ -6,7 +6,7 @@ use everview_protocol::release::{
     removed_parts,
 };
 use everview_protocol::session::{DraftRequest, Reply};
-use everview_sync::definitions::{self, with_toml};
+use everview_sync::definitions;
 
 use super::Session;
 
@@ -35,9 +35,11 @@ impl Session {
                 let Err(reply) = self.begin_dry_run(id, &in_use, text, event) else { return };
                 *reply
             }
-            DraftRequest::Add { text, addition } => Reply::Definitions(with_toml(&text, &addition)),
+            DraftRequest::Preview { edit, sort } => return self.preview(id, edit, sort),
+            DraftRequest::Keep(edit) => return self.keep_view(id, &edit),
             DraftRequest::Cancel => {
                 self.end_dry_run();
+                self.end_preview();
                 Reply::Done
             }
         };

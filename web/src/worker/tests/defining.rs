@@ -30,9 +30,12 @@ fn a_field_without_its_path_is_explained_and_a_misspelt_one_is_found() {
     let Reply::Invalid(reason) = bare else { panic!("{bare:?}") };
     assert!(reason.ends_with("no `customer`. Did you mean `data.customer`?"), "{reason}");
     assert_eq!(reply(&mut session, Request::Define { text: text("data.custmer") }), Reply::Done);
-    let Reply::Misspelt(names) = reply(&mut session, Request::Misspelt) else { panic!() };
+    let Reply::Noticed(noticed) = reply(&mut session, Request::Noticed) else { panic!() };
+    let names = noticed.notices;
     assert!(
-        names[0].ends_with("no event has `data.custmer`; there is `data.customer`"),
+        names
+            .iter()
+            .any(|it| it.ends_with("no event has `data.custmer`; there is `data.customer`")),
         "{names:?}"
     );
 }

@@ -2,7 +2,8 @@
 
 use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question, SHORT_VIEW};
 use everview_protocol::session::{
-    Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Update, WorkerMessage,
+    Absence, DiffQuery, DraftRequest, EventPage, Noticed, Onsets, Pace, Reply, Request, Update,
+    WorkerMessage,
 };
 
 use super::{InquiryError, InquiryPurpose, RemoteLog, Session};
@@ -136,6 +137,7 @@ impl Session {
             | Request::CancelDefine
             | Request::Noticed
             | Request::Misspelt
+            | Request::Draft(DraftRequest::Preview { .. })
             | Request::Capsule(_) => {
                 if self.absence().is_none() {
                     self.prepare_engine(&request, origin);
