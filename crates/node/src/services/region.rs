@@ -48,7 +48,7 @@ use crate::log::EventLog;
 use crate::platform::logging;
 use crate::writer::NodeLog;
 pub(crate) use conflict_events::{ACCEPT_COMMAND, CONFLICT_COLUMN, check_not_of_conflicts};
-pub(crate) use deciding_region::{FORWARDED_HEADER, ForwardedRequest, PeerResponse};
+pub(crate) use deciding_region::{ForwardedRequest, PeerResponse, VIA_REGION};
 #[doc(hidden)]
 pub use erasures::OTHER_REGION;
 pub(crate) use exchange::RegionExchange;

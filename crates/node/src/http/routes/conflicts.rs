@@ -16,8 +16,8 @@ use crate::http::Problem;
 use crate::http::middleware::authorization::{CallerName, RequestSender, credential};
 use crate::services::Services;
 use crate::services::region::{
-    ConflictList, FORWARDED_HEADER, ForwardedRequest, OpenConflicts, PeerResponse, Resolution,
-    ResolveError,
+    ConflictList, ForwardedRequest, OpenConflicts, PeerResponse, Resolution, ResolveError,
+    VIA_REGION,
 };
 use crate::writer::DispatchRequest;
 
@@ -196,7 +196,8 @@ async fn forward(
             format!("region {region} resolves the conflicts of both regions, but {reason}");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "region-unavailable", detail)
     };
-    if headers.contains_key(FORWARDED_HEADER) {
+    let mut ways = headers.get_all(header::VIA).iter();
+    if ways.any(|way| way.to_str().is_ok_and(|way| way.contains(VIA_REGION))) {
         return Err(unavailable("it has passed the request on: give both the same --reactions-in"));
     }
     let path = uri.path_and_query().map_or(uri.path(), |it| it.as_str());

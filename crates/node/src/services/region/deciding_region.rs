@@ -7,16 +7,17 @@
 
 use std::time::Duration;
 
-use reqwest::header::{CONTENT_TYPE, LOCATION};
-use reqwest::{Response, StatusCode};
+use reqwest::StatusCode;
+use reqwest::header::{CONTENT_TYPE, VIA};
 use tokio_rustls::rustls::ClientConfig;
 
 use super::resolution::OpenConflicts;
 use crate::platform::http_client::{self, ProxyPolicy};
 use crate::services::Services;
 
-/// Marks a request that was passed on, so that regions with different settings cannot send it in a circle.
-pub(crate) const FORWARDED_HEADER: &str = "everview-forwarded";
+/// The `Via` of a request that was passed on. With it, a standby brings the request to its leader instead of
+/// redirecting, and regions with different settings do not send it in a circle.
+pub(crate) const VIA_REGION: &str = "1.1 everview-region";
 
 /// How long a peer may take for a request. A write waits for up to 10 seconds for its store.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -44,30 +45,20 @@ pub(crate) struct PeerResponse {
 }
 
 impl PeerAccess {
-    async fn post(&self, url: &str, request: &ForwardedRequest<'_>) -> reqwest::Result<Response> {
-        let builder = http_client::builder(self.tls.clone(), ProxyPolicy::to(url));
-        let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(RESPONSE_TIMEOUT).build()?;
-        let post = client.post(url).header(FORWARDED_HEADER, "true");
-        let post = post.header(CONTENT_TYPE, "application/json").body(request.body.to_owned());
-        match request.credential {
-            Some(credential) => post.bearer_auth(credential).send().await,
-            None => post.send().await,
-        }
-    }
-
     async fn ask(
         &self,
         peer: &str,
         request: &ForwardedRequest<'_>,
     ) -> reqwest::Result<PeerResponse> {
         let url = format!("{}{}", peer.trim_end_matches('/'), request.path);
-        let mut response = self.post(&url, request).await?;
-        // A standby names its leader. It has the credential already, so following it reveals nothing more.
-        if response.status() == StatusCode::TEMPORARY_REDIRECT
-            && let Some(Ok(leader)) = response.headers().get(LOCATION).map(|it| it.to_str())
-        {
-            response = self.post(leader, request).await?;
+        let builder = http_client::builder(self.tls.clone(), ProxyPolicy::to(&url));
+        let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(RESPONSE_TIMEOUT).build()?;
+        let mut post = client.post(url).header(VIA, VIA_REGION);
+        if let Some(credential) = request.credential {
+            post = post.bearer_auth(credential);
         }
+        let post = post.header(CONTENT_TYPE, "application/json").body(request.body.to_owned());
+        let response = post.send().await?;
         Ok(PeerResponse { status: response.status(), body: response.text().await? })
     }
 }
