@@ -79,7 +79,7 @@ export class LazyCopy extends StateCopy {
     ownKeys: ({ part }) => Reflect.ownKeys(part),
     getOwnPropertyDescriptor: ({ part }, name) => {
       const field = Object.getOwnPropertyDescriptor(part, name);
-      return field && { value: LazyCopy.#latest.of(part[name]), enumerable: field.enumerable, configurable: true };
+      return field && { value: LazyCopy.#latest.of(part[name]), enumerable: !!field.enumerable, configurable: true };
     },
     set: ({ part }, name, value) => LazyCopy.#latest.#note(!Object.is(LazyCopy.#latest.of(part[name]), value)),
     deleteProperty: ({ part }, name) => LazyCopy.#latest.#note(name in part),
