@@ -20,6 +20,7 @@ mod find;
 mod forks;
 mod inspected;
 mod line;
+mod login;
 mod markers;
 mod navigation;
 mod node;

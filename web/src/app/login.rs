@@ -1,9 +1,7 @@
 //! The user's name and role in the header, and logging out.
 
-use everview_protocol::session::Request;
 use leptos::html;
 use leptos::prelude::*;
-use wasm_bindgen_futures::spawn_local;
 
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
@@ -17,17 +15,6 @@ pub(super) fn LoginMenu() -> impl IntoView {
     let login = Memo::new(move |_| store.login.get());
     let menu = NodeRef::<html::Details>::new();
     close_elsewhere(menu);
-    let log_out = move |_| {
-        // The next user of this browser must not find the log.
-        let forget = Request::Forget { name: store.server().unwrap_or_default() };
-        spawn_local(async move {
-            match store.call("DELETE", "/login", &[], None).await {
-                // The node now asks for a key, and then leads back to this place.
-                Ok(_) => store.ask(forget, |_| drop(location().reload())),
-                Err(error) => store.notice.set(Some(format!("You are still logged in: {error}."))),
-            }
-        });
-    };
     part(move || {
         let Login::As { name, role, .. } = login.get() else { return None };
         let who = format!("{name}, {role}");
@@ -40,7 +27,7 @@ pub(super) fn LoginMenu() -> impl IntoView {
                 <div class="menu-list" role="group" aria-label="Login">
                     <h2>{who}</h2>
                     <p class="hint">{permissions(&role)}</p>
-                    <button type="button" class="button" on:click=log_out>"Log out"</button>
+                    <button type="button" class="button" on:click=move |_| store.log_out()>"Log out"</button>
                 </div>
             </details>
         })

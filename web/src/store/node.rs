@@ -95,10 +95,11 @@ impl Store {
         headers: &[(&str, &str)],
         body: Option<&str>,
     ) -> Result<NodeResponse, NodeError> {
-        let node = untrack(|| self.node());
-        let url = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
-        let result = fetch(method, &url, headers, body, signal).await;
-        result.map_err(|_| NodeError::Unreachable)?.accepted()
+        let node = untrack(|| self.node()).ok_or(NodeError::Unreachable)?;
+        let result = fetch(method, &format!("{node}{path}"), headers, body, signal).await;
+        let result = result.map_err(|_| NodeError::Unreachable)?;
+        self.note_status(&node, result.response.status());
+        result.accepted()
     }
 
     /// Posts to a route whose effect the reports show, and tells the user only of a failure.
@@ -130,6 +131,7 @@ impl Store {
 
     /// Asks for the login whenever a connection begins, since it may be that of another user.
     pub(super) fn keep_login(self) {
+        self.watch_logouts();
         let followed = Memo::new(move |_| {
             let condition = self.connection().with(|now| now.as_ref().map(|now| now.condition));
             Some((self.node()?, condition == Some(Condition::Live)))
@@ -141,12 +143,15 @@ impl Store {
                 else {
                     return;
                 };
+                self.note_status(&url, result.response.status());
                 let name = result.header(USER_HEADER);
                 let name = name.and_then(|name| js_sys::decode_uri_component(&name).ok());
                 let has_slice = result.header(SLICE_HEADER).is_some();
                 let login = match name.zip(result.header(ROLE_HEADER)) {
                     Some((name, role)) => Login::As { name: name.into(), role, has_slice },
                     None if result.response.ok() => Login::NotNeeded,
+                    // A proxy answers so while the node is away, which ends no login.
+                    None if 500 <= result.response.status() => return,
                     None => Login::Unknown,
                 };
                 if followed.get_untracked().is_some_and(|(now, _)| now == url) {
