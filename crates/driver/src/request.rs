@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::UNIX_EPOCH;
 
-use everview_sync::client::{AnswerHead, ClientInput, Fetch};
+use everview_sync::client::{AnswerHead, ClientInput, Fetch, check_token};
 use everview_sync::wire::{EXPIRY_HEADER, RIGHTS_HEADER, SLICE_HEADER, USER_HEADER};
 
 use crate::platform::{self, date, now};
@@ -53,12 +53,16 @@ impl Driver {
         self.last_token.replace(token.clone());
         let url = fetch.address.clone();
         self.step(ClientInput::Sent { request });
+        if let Some(Err(error)) = token.as_deref().map(check_token) {
+            let head = AnswerHead { status: self.refusal_status(), headers: "" };
+            self.step(ClientInput::Head { request, head });
+            self.step(ClientInput::Bytes { request, bytes: error.to_problem().as_bytes() });
+            return Ok(());
+        }
         let mut response = self.send(fetch, token.as_deref()).await?;
         let headers = self.read_headers(&response, token.as_deref());
-        // A function that has given a good token may do so again. So the client gets a status that is not final.
-        let may_recover =
-            matches!(self.token, Token::Renewed(_)) && self.known_user.borrow().is_some();
-        let status = if response.status() == 401 && may_recover { 503 } else { response.status() };
+        let status =
+            if response.status() == 401 { self.refusal_status() } else { response.status() };
         self.step(ClientInput::Head { request, head: AnswerHead { status, headers: &headers } });
         let is_stream =
             response.header("content-type").is_some_and(|it| it.starts_with("text/event-stream"));
@@ -74,6 +78,14 @@ impl Driver {
             }
         }
         Ok(())
+    }
+
+    /// Returns the status that the client gets for a refused token.
+    fn refusal_status(&self) -> u16 {
+        // A function that has given a good token may do so again. So the client gets a status that is not final.
+        let may_recover =
+            matches!(self.token, Token::Renewed(_)) && self.known_user.borrow().is_some();
+        if may_recover { 503 } else { 401 }
     }
 
     /// Returns the headers that the client reads, and remembers them if they name the user of a token.

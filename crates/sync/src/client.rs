@@ -41,6 +41,7 @@ mod digests;
 mod final_response;
 mod following;
 mod handshake;
+mod header;
 mod message;
 mod older_types;
 mod outdated;
@@ -69,6 +70,7 @@ use backoff::Timeouts;
 use command_queue::CommandQueue;
 use following::EventSubscription;
 use handshake::Handshake;
+pub use header::{HeaderError, check_key, check_token};
 pub use message::{
     AnswerHead, ClientError, ClientInput, ClientOutput, FeedPace, Fetch, Progress, Status, Target,
 };

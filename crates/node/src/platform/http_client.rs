@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{env, fs, iter};
 
+use everview_sync::client::check_token;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use reqwest::{ClientBuilder, blocking, redirect};
 use tokio_rustls::rustls::ClientConfig;
@@ -77,8 +78,11 @@ pub fn key() -> HeaderMap {
         read.inspect_err(|error| logging::warn!("EVERVIEW_KEY_FILE: {error}")).ok()
     };
     let header = |key: String| {
-        let value = HeaderValue::try_from(["Bearer ", key.trim()].concat());
-        value.inspect_err(|_| logging::warn!("the key has characters that no key has")).ok()
+        if let Err(error) = check_token(&key) {
+            logging::warn!("EVERVIEW_KEY or EVERVIEW_KEY_FILE is not sent: {error}");
+            return None;
+        }
+        HeaderValue::try_from(["Bearer ", key.trim()].concat()).ok()
     };
     let value = env::var("EVERVIEW_KEY").ok().or_else(in_file).and_then(header);
     value.map(|value| (AUTHORIZATION, value)).into_iter().collect()

@@ -20,7 +20,7 @@ use super::final_response::{breakage_in, is_problem, is_refusal, outcome_in};
 use super::handshake::position_in;
 use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose, text_at};
 use super::url::encoded;
-use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
+use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status, check_key};
 
 /// The least time after which a command is sent to the same node again, in milliseconds.
 const ATTEMPT_TIMEOUT_MS: i64 = 5_000;
@@ -99,13 +99,20 @@ pub(super) const fn is_command(purpose: RequestPurpose) -> bool {
     matches!(purpose, RequestPurpose::Command(_) | RequestPurpose::Batch)
 }
 
+/// Refuses a command that no request can carry. All later commands would wait behind it.
+fn check_request(command: &Command) -> Result<(), ClientError> {
+    // Its URL would be another route.
+    if let name @ ("" | "." | "..") = &*command.command_type {
+        let message = format!("expected the type of a command, found `{name}`");
+        return Err(ClientError::new("argument-invalid", message));
+    }
+    Ok(command.idempotency_key.as_deref().map_or(Ok(()), check_key)?)
+}
+
 impl Client {
     pub(super) fn enqueue(&mut self, ticket: u64, command: Option<Command>) {
-        // Its URL would be another route, and all later commands would wait behind it.
-        if let Some(name @ ("" | "." | "..")) = command.as_ref().map(|it| &*it.command_type) {
-            let message = format!("expected the type of a command, found `{name}`");
-            let outcome = Err(ClientError::new("argument-invalid", message));
-            return self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+        if let Some(Err(error)) = command.as_ref().map(check_request) {
+            return self.outputs.push_back(ClientOutput::Decided { ticket, outcome: Err(error) });
         }
         if self.queue.current().is_none() {
             self.queue.sends_singly = false;

@@ -11,7 +11,7 @@ use everview_core::{Outcome, Position};
 use super::pending_request::{RequestFailure, text_at};
 
 /// The beginning of the `type` in every error of a node.
-const PROBLEM_TYPE: &str = "urn:everview:problem:";
+pub(super) const PROBLEM_TYPE: &str = "urn:everview:problem:";
 
 /// The codes of a node for a request that a proxy has cut off or misdirected.
 const UNDELIVERED: [&str; 4] = ["body-broken", "host-unknown", "method-unknown", "not-found"];

@@ -7,7 +7,8 @@ use everview_driver::PageChange;
 use everview_protocol::condition::advice;
 use everview_protocol::inquiry::query::Query;
 use everview_protocol::proposal::fields;
-use everview_protocol::session::{Reply, Request, WorkerMessage};
+use everview_protocol::session::{CommandOutcome, CommandResult, Reply, Request, WorkerMessage};
+use everview_sync::client::check_key;
 
 use super::Session;
 use super::notices::{misspelt, noticed};
@@ -59,6 +60,14 @@ impl Session {
             Request::Kept => return self.leave(move |shell| send_saved_sessions(shell, id)),
             Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
             Request::Dispatch { key, stream, command_type, data } => {
+                // The simulation has no headers, and refuses the same keys as a server's client.
+                if let Err(error) = check_key(&key) {
+                    let result = CommandResult::Invalid {
+                        field: "Idempotency-Key".into(),
+                        reason: error.to_string(),
+                    };
+                    return self.reply(id, Reply::Command(CommandOutcome { node: None, result }));
+                }
                 let command = Command::from_json(stream, command_type, data).with_key(key);
                 return self.dispatch(id, command);
             }

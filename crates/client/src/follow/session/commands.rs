@@ -2,7 +2,7 @@
 
 use everview_core::{Command, Engine};
 use everview_driver::now;
-use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase};
+use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase, check_key};
 use tokio::sync::oneshot;
 
 use super::{FollowerSession, random};
@@ -29,7 +29,7 @@ impl FollowerSession {
             return Err(Error::Metadata(name));
         }
         let key = match command.idempotency_key.take() {
-            Some(key) if !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()) => key,
+            Some(key) if check_key(&key).is_ok() => key,
             Some(key) => return Err(Error::Key(key)),
             None => format!("{:016x}{:016x}", random()?, random()?),
         };

@@ -12,6 +12,7 @@ use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
 use everview_core::command::Command;
+use everview_sync::client::check_token;
 use everview_sync::wire::{
     EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, USER_HEADER,
 };
@@ -392,6 +393,11 @@ fn login_page(refusal: &AccessRefusal) -> Response {
         }
         _ => (StatusCode::UNAUTHORIZED, "The token is not valid, or has expired."),
     };
+    login_form(status, problem)
+}
+
+/// Returns the login page. `problem` becomes HTML, so it must not repeat any input.
+fn login_form(status: StatusCode, problem: &str) -> Response {
     let about = [
         (header::CONTENT_SECURITY_POLICY, LOGIN_POLICY),
         (header::CACHE_CONTROL, "no-store"),
@@ -417,6 +423,9 @@ pub(crate) async fn login(
         return Problem::not_found("this node needs no login").into_response();
     };
     let key = key.trim();
+    if let Err(error) = check_token(key) {
+        return login_form(StatusCode::UNAUTHORIZED, &format!("This is no key: {error}."));
+    }
     if let Err(refusal) = access.authenticate(key).await {
         return login_page(&refusal);
     }

@@ -249,6 +249,7 @@ fn a_browser_logs_in_with_a_key_and_keeps_it_in_a_cookie() {
     assert_eq!(page.headers()["referrer-policy"], "same-origin");
     let login = |key: &str| agent.post(node.0.address("/login")).send_form([("key", key)]).unwrap();
     assert_eq!(login("everview_no").status(), 401);
+    assert!(login("ab€").body_mut().read_to_string().unwrap().contains("character at place 3"));
 
     let response = login(&key);
 

@@ -99,3 +99,18 @@ fn a_node_that_no_longer_asks_for_keys_is_not_asked_for_the_user() {
     assert_eq!(driver.times("/commands").len(), 1);
     assert!(driver.open.iter().all(|fetch| fetch.check.is_none()));
 }
+
+#[test]
+fn a_key_that_no_header_can_carry_is_refused_and_blocks_no_later_command() {
+    for key in ["5€", "é", "a b", "a\n", "", &"k".repeat(100_000)] {
+        let mut driver = Driver::following(&["http://a"], 1);
+        let command = Command::from_json("s", "Add", "{}").with_key(key);
+        driver.step(ClientInput::Send { ticket: 1, command: Some(&command) });
+        assert!(matches!(&driver.decided()[..], [(1, Err(it))] if it.code == "argument-invalid"));
+
+        driver.send(2);
+        driver.answer("/commands", 200, "", &accepted(1));
+        driver.more(&event(1));
+        assert!(matches!(driver.decided()[..], [(2, Ok(_))]));
+    }
+}

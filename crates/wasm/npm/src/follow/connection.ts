@@ -194,7 +194,6 @@ export class Connection {
 
   /** Queues a command, and shows the `expected` events or those of its decider. */
   async send({ command, expected, time }: OutgoingCommand, control: SendControl): Promise<Outcome> {
-    if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
     if (`${new URLSearchParams({ [command.type]: command.stream })}`.length > MAX_QUERY_BYTES) {
       throw invalid("at most 32,000 bytes in a URL", "stream", "more");
     }

@@ -1,7 +1,7 @@
 // Makes the requests that a follower asks for, over `fetch` or to a backend, and passes on what becomes of them.
 
 import { ConnectionLimit } from "../browser/connection-limit.js";
-import type { FeedPace, Follower, FollowerStep, HttpRequest } from "../engine/bindings.js";
+import { type FeedPace, type Follower, type FollowerStep, type HttpRequest, tokenRefusal } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import type { LiveState } from "../exports.js";
 import type { BackendTransport, ConnectionOptions, FollowerRequest } from "./connection-options.js";
@@ -148,6 +148,8 @@ export class Requests {
     };
     if (NEAR.test(url)) headers["accept-encoding"] = "identity";
     step((follower, engine, now) => follower.noteSent(engine, now, number));
+    const refusal = tokenRefusal(`${token}`);
+    if (refusal) return [new Response(refusal, { status: 401 }), token];
     if (userUrl && (await senders.needUserCheck(request, token, options.keeping !== undefined))) {
       // Without a token, a cookie may say who the user is.
       let [status, named] = [200, token && token === senders.named?.token ? senders.named.headers : ""];

@@ -1,6 +1,7 @@
 // Connects an engine's connection with its outbox and its event cache.
 
 import { coded } from "../border.js";
+import { requireKey } from "../engine/bindings.js";
 import type { Outcome } from "../exports.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
@@ -186,7 +187,8 @@ export class OfflineSync {
     await this.#log?.save();
   }
 
-  send(submitted: Submitted, control: SendControl): Promise<Outcome> {
+  async send(submitted: Submitted, control: SendControl): Promise<Outcome> {
+    requireKey(`${submitted.command.key}`);
     return this.outbox.send(submitted, control) ?? Promise.reject(notFollowing());
   }
 

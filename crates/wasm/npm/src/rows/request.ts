@@ -91,7 +91,9 @@ export async function* streamRows(
   const given = Object.entries(all).flatMap(([name, value]) =>
     value === undefined || value === null ? [] : [[name, `${value}`]],
   );
-  const headers = { "last-event-id": `${after}`, ...(token && { authorization: `Bearer ${token}` }) };
+  // `fetch` would fail on a character such as `€`, as it does without a network. Once it is encoded, the node refuses it.
+  const login = token && { authorization: `Bearer ${encodeURI(token.trim())}` };
+  const headers = { "last-event-id": `${after}`, ...login };
   try {
     const url = `${node}/views/${encodeURIComponent(`${view}`)}/changes?${new URLSearchParams(given)}`;
     const response = await fetch(url, { headers, signal, cache: "no-store" });
