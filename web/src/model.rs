@@ -3,7 +3,7 @@
 //! This folder only computes. It uses neither Leptos nor the browser, so it is tested natively,
 //! without a browser. The store and the components pass it values, and draw or send the results.
 //!
-//! - `route` is the state that a link holds.
+//! - `place` is the state that a link or capsule holds, and `route` its part that names a screen.
 //! - `axis` maps positions of the log to the time bar, and `line` zooms and pans it. `tick`,
 //!   `track` and `marker` place the things on it, and `playback` and `seek` pace the playhead.
 //! - `chart`, `hour`, `map` and `board/layout` compute geometry.
@@ -38,6 +38,7 @@ pub(crate) mod line;
 pub(crate) mod map;
 pub(crate) mod marker;
 pub(crate) mod nodes;
+pub(crate) mod place;
 pub(crate) mod playback;
 pub(crate) mod quorum;
 pub(crate) mod real_incident;

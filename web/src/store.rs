@@ -4,8 +4,8 @@
 //! subject. Components call these methods, which send requests through the `Backend`. A reply goes
 //! to the callback of its request, and the worker's updates are written into the signals.
 //!
-//! - The route holds the state that a link restores. `navigation` synchronises it with the address
-//!   bar in both directions, at a limited rate, since browsers refuse frequent changes.
+//! - The place (`share`) is the state that a link restores. `navigation` synchronises it with the
+//!   address bar in both directions, at a limited rate, since browsers refuse frequent changes.
 //! - Requests that follow the playhead must not pile up behind a busy worker. `ask_serially` and
 //!   the queue of seeks have one request under way, and then send only the latest one.
 //! - Requests for a node's status, boards and definitions bypass the worker (`node`), so they get
@@ -40,9 +40,8 @@ mod timeline;
 use std::rc::Rc;
 
 use everview_protocol::session::{
-    ClusterState, ConflictsState, ConnectionState, MappingQuestion, Moment, OpenedCapsule,
-    OpeningState, Pace, PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery,
-    StudyState, Update,
+    ClusterState, ConflictsState, ConnectionState, MappingQuestion, Moment, OpeningState, Pace,
+    PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery, StudyState, Update,
 };
 use leptos::prelude::*;
 
@@ -75,6 +74,7 @@ pub(crate) struct Store {
     seeks: StoredValue<PendingSeeks>,
     /// The page, its source and its settings, as the address bar names them.
     pub(crate) route: RwSignal<Route>,
+    sharing: StoredValue<share::Sharing>,
     /// The open log, once the worker has sent it.
     pub(crate) session: RwSignal<Option<SessionState>>,
     /// The user, as the node that is followed knows them.
@@ -140,8 +140,6 @@ pub(crate) struct TimeTravelState {
     pub(crate) is_finder_open: RwSignal<bool>,
     /// A condition that holds for the selected cell.
     pub(crate) cell_condition: RwSignal<Option<String>>,
-    /// The capsule that was opened last, until the user dismisses the message.
-    pub(crate) capsule: RwSignal<Option<OpenedCapsule>>,
     /// The number of searches so far.
     searches: StoredValue<u32>,
     /// The entry point of the tour, and the number of steps since.
@@ -188,7 +186,6 @@ impl TimeTravelState {
             condition: RwSignal::new(String::new()),
             is_finder_open: RwSignal::new(false),
             cell_condition: RwSignal::new(None),
-            capsule: RwSignal::new(None),
             searches: StoredValue::new(0),
             tour: RwSignal::new(None),
         }
@@ -210,8 +207,6 @@ pub(crate) enum SerialRequests {
 /// The positions to which the playhead is to move.
 struct PendingSeeks {
     queue: SeekQueue,
-    /// The route that the user opened, until its source is open.
-    wanted: Option<Route>,
     /// True if the browser's Back is to return to the last position.
     is_jump: bool,
 }
@@ -219,15 +214,13 @@ struct PendingSeeks {
 impl Store {
     /// Starts the worker, and opens the source that the route names.
     pub(crate) fn start() -> Self {
-        let route = Route::from(navigation::hash().as_str());
+        let sharing = share::Sharing::default();
+        let place = sharing.receive(&navigation::hash());
         let store = Self {
             backend: StoredValue::new_local(None),
-            seeks: StoredValue::new(PendingSeeks {
-                queue: SeekQueue::default(),
-                wanted: Some(route.clone()),
-                is_jump: false,
-            }),
-            route: RwSignal::new(route),
+            seeks: StoredValue::new(PendingSeeks { queue: SeekQueue::default(), is_jump: false }),
+            route: RwSignal::new(place.route.clone()),
+            sharing: StoredValue::new(sharing),
             session: RwSignal::new(None),
             login: RwSignal::default(),
             status: status::Status::default(),
@@ -252,7 +245,7 @@ impl Store {
             Err(error) => store.crash.set(Some(format!("the browser starts no worker: {error:?}"))),
         }
         store.restore_budget();
-        store.open_first();
+        store.open_place(place);
         store.sync_route();
         store.keep_page_link();
         store.keep_login();
@@ -413,21 +406,6 @@ impl Store {
         })
     }
 
-    fn open_first(self) {
-        match self.route.with_untracked(origin::link) {
-            SourceLink::File(name) => self.reopen(name),
-            SourceLink::Capsule(text) => self.open_capsule(&text),
-            SourceLink::Url(url) => self.open_url(&url),
-            SourceLink::Server(url) => self.connect(&url),
-            SourceLink::Page(_) => self.await_page(),
-            SourceLink::Scenario(text) => self.play_scenario(text),
-            SourceLink::Simulation(seed) => self.simulate(seed),
-            SourceLink::Played(seed, steps) => {
-                self.replay(seed, &steps, self.route.with_untracked(|route| route.at));
-            }
-        }
-    }
-
     fn receive_update(self, update: Update) {
         match update {
             Update::Ready => {}
@@ -446,6 +424,7 @@ impl Store {
             }
             Update::OpeningFailed { name, reason, .. } => self.receive_failure(&name, &reason),
             Update::Notice(text) => self.notice.set(Some(text)),
+            Update::Setup(setup) => self.sharing().setup.set(setup),
             Update::Capsule(capsule) => self.receive_capsule(capsule),
             Update::Crashed { message } => self.crash.set(Some(message)),
         }

@@ -19,9 +19,11 @@
 //!   as the worker (`everview_protocol::inquiry`), so the page sends the same requests either way.
 //!   Meanwhile the worker polls the node's head, since a follower would download every event.
 //! - An engine that exceeds its memory `budget` spills to a file, if the browser offers one.
-//!   `saved_session` encodes a session for the browser's storage, or as a capsule.
+//!   `saved_session` encodes a session for the browser's storage.
+//! - `setup` encodes what a link needs beside its route, and `capsule` a place with its events.
 
 mod budget;
+mod capsule;
 mod cluster;
 mod density;
 mod diff;
@@ -31,6 +33,7 @@ mod opening;
 mod proposal;
 mod saved_session;
 mod session;
+mod setup;
 mod shell;
 mod study;
 #[cfg(test)]

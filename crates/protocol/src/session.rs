@@ -41,7 +41,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::inquiry::changes::EventChanges;
 
-pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};
+pub use capsule::{
+    CapsuleTexts, ExpectedLink, OpenedCapsule, SeenDigest, SharedCapsule, Verdict, place_field,
+};
 pub use chart::{Bar, ChartPage, ChartQuery, RowsFormat, RowsQuery};
 pub use cluster::{
     BalancerState, BeliefState, BelievedRole, ChaosState, ClusterState, DigestCheck, FaultState,
@@ -133,7 +135,13 @@ pub enum Request {
     /// Lists the sessions that the browser keeps.
     Kept,
     /// Makes a capsule of the open log.
-    Capsule(SharedPlace),
+    Capsule {
+        /// The text of the route that is shown.
+        route: String,
+    },
+    /// Announces a link, or that the next source is opened without one. Once its setup is applied,
+    /// [`Reply::Place`] has the number of its fork. A link that is replaced before gets [`Reply::Done`].
+    Expect(Option<ExpectedLink>),
     /// Opens a capsule. Its events are replayed, and no commands are sent.
     OpenCapsule {
         /// The bytes of the capsule.
@@ -489,6 +497,8 @@ pub enum Update {
     },
     /// A problem for the user, as a sentence.
     Notice(String),
+    /// The mapping, definitions, boards and what-if that are shown, as text for a link.
+    Setup(String),
     /// A capsule was opened.
     Capsule(OpenedCapsule),
     /// The worker has panicked. It does not answer any more.

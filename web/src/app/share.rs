@@ -1,14 +1,14 @@
-//! Sharing what is open as a capsule, and the result of opening one.
+//! Sharing the place as a link or a capsule, and the result of opening one.
 
-use everview_protocol::session::{Reply, Request, SharedCapsule, Source, Verdict};
+use everview_protocol::session::{Reply, Request, SharedCapsule};
 use leptos::html;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::component::icon::Icon;
 use crate::dom::{close_elsewhere, copy, save};
-use crate::model::format::{bytes, counted, position};
-use crate::model::share::link;
+use crate::model::format::bytes;
+use crate::model::share::{LinkOffer, link};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
@@ -21,17 +21,25 @@ pub(super) fn SharePanel() -> impl IntoView {
     let made = RwSignal::new(None::<Result<SharedCapsule, String>>);
     let is_made = RwSignal::new(false);
     let is_copied = RwSignal::new(false);
+    let offer = RwSignal::new(None::<LinkOffer>);
     let copy_place = move |_| {
         if panel.get_untracked().is_some_and(|panel| panel.open()) {
             made.set(None);
             is_made.set(false);
             is_copied.set(false);
-            copy(&store.link(), is_copied);
+            let has_commands = store.sent.with_untracked(|sent| !sent.is_empty());
+            let source = untrack(|| store.source());
+            let now = source.map(|source| LinkOffer::of(store.link(), &source, has_commands));
+            if let Some(LinkOffer::Link { url, .. }) = &now {
+                copy(url, is_copied);
+            }
+            offer.set(now);
         }
     };
     let pack = move |_| {
         is_made.set(true);
-        store.ask(Request::Capsule(store.shared_place()), move |reply| match reply {
+        let route = store.route.with_untracked(ToString::to_string);
+        store.ask(Request::Capsule { route }, move |reply| match reply {
             Reply::Capsule(capsule) => made.set(Some(Ok(capsule))),
             Reply::Impossible(reason) => made.set(Some(Err(reason))),
             _ => {}
@@ -39,9 +47,10 @@ pub(super) fn SharePanel() -> impl IntoView {
     };
     let words = move || {
         let copied = if is_copied.get() { "Copied. " } else { "" };
-        store
-            .session
-            .with(|open| open.as_ref().map(|open| format!("{copied}{}", holds(&open.source))))
+        offer.get().map(|offer| match offer {
+            LinkOffer::Link { words, .. } => format!("{copied}{words}"),
+            LinkOffer::CapsuleOnly(reason) => format!("{reason} Send a capsule instead."),
+        })
     };
     let content = move || match made.get() {
         None => view! { <p class="hint" role="status">"Making the capsule…"</p> }.into_any(),
@@ -60,7 +69,7 @@ pub(super) fn SharePanel() -> impl IntoView {
                 <p role="status">{Signal::derive(words)}</p>
                 <h2>"For someone without the events"</h2>
                 <p class="hint">
-                    "A capsule has the events, the views, marks and bookmarks. Opening it checks that the views are the same, and sends nothing."
+                    "A capsule shows what you see, and holds the events too. Opening it sends nothing."
                 </p>
                 <When is_true=is_made otherwise=move || view! {
                     <button type="button" class="button" on:click=pack>"Make a capsule"</button>
@@ -69,27 +78,6 @@ pub(super) fn SharePanel() -> impl IntoView {
                 </When>
             </div>
         </details>
-    }
-}
-
-/// Says what a link to a source holds, and for whom it opens.
-const fn holds(source: &Source) -> &'static str {
-    match source {
-        _ if source.page().is_some() => {
-            "The link leads to this place only in this tab, which your page has opened. It holds no events."
-        }
-        Source::File { url: None, .. } => {
-            "The link leads to this place, but holds no events: it opens only in this browser, or for someone who has the same file."
-        }
-        Source::File { url: Some(_), .. } => {
-            "The link leads to this place, for everyone who can reach the file’s address. It holds neither events nor your own views."
-        }
-        Source::Server { .. } => {
-            "The link leads to this place, for everyone who may read this server. It holds no events and no key."
-        }
-        Source::Simulation { .. } | Source::Scenario { .. } => {
-            "The link plays the same simulation for everyone, and leads to this place."
-        }
     }
 }
 
@@ -126,33 +114,18 @@ fn ways(capsule: SharedCapsule) -> impl IntoView + use<> {
     }
 }
 
-/// Shows if the views of an opened capsule are the same as where it was made.
+/// Shows if the views of an opened link or capsule are those that its sender saw.
 #[component]
 pub(super) fn CapsuleBar() -> impl IntoView {
-    let store = expect_context::<Store>();
+    let comparison = expect_context::<Store>().sharing().comparison;
     let bar = move || {
-        store.travel().capsule.get().map(|capsule| {
-            let (tone, word, more, title) = match capsule.verdict {
-                Verdict::Reproduced { digest, positions } => (
-                    Tone::Ok,
-                    "reproduced".to_owned(),
-                    format!("{}: the views were the same at {}.", capsule.name, counted(positions, "position")),
-                    Some(format!("Digest {digest}")),
-                ),
-                Verdict::Diverged { after, at, reason } => {
-                    let place = if after + 1 == at {
-                        format!("diverged at event {}", position(at))
-                    } else {
-                        format!("diverged between events {} and {}", position(after + 1), position(at))
-                    };
-                    (Tone::Crit, place, format!("{}: {reason}.", capsule.name), None)
-                }
-            };
+        comparison.get().map(|found| {
+            let tone = if found.is_reproduced { Tone::Ok } else { Tone::Crit };
             view! {
                 <div class="what-if-bar">
-                    <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
-                    <span class="what-if-words" title=title>{more}</span>
-                    <button type="button" class="button" on:click=move |_| store.travel().capsule.set(None)>
+                    <Badge tone=Signal::stored(tone) word=Signal::stored(found.label) />
+                    <span class="what-if-words">{found.sentence}</span>
+                    <button type="button" class="button" on:click=move |_| comparison.set(None)>
                         "Dismiss"
                     </button>
                 </div>

@@ -11,7 +11,7 @@ pub(crate) use board::{BoardChoice, MeasureChoice, RangeChoice};
 
 mod board;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod text;
 
 /// The state of the page. It is written into the address bar, so a link leads to the same content.

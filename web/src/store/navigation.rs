@@ -6,8 +6,9 @@ use leptos::prelude::*;
 use wasm_bindgen::JsValue;
 
 use super::Store;
-use super::origin::own_server;
+use super::origin::{link, own_server};
 use crate::dom::on_window;
+use crate::model::place::Place;
 use crate::model::route::{Route, SourceLink};
 
 /// The time between two changes of the address bar, since browsers refuse more frequent ones.
@@ -24,14 +25,15 @@ impl Store {
         self.route.update(|route| change(&mut route.filter));
     }
 
-    /// Keeps the address bar and the store's route the same.
+    /// Keeps the address bar and the store's place the same.
     pub(super) fn sync_route(self) {
         // The address bar's text when it was last read or written.
         let known = StoredValue::new(hash());
         on_window("hashchange", move |_| self.read_route(known));
         let is_due = StoredValue::new(false);
+        let place = Memo::new(move |_| self.place_in_address_bar());
         Effect::new(move |_| {
-            self.route.track();
+            place.with(|_| ());
             if is_due.get_value() {
                 return;
             }
@@ -48,7 +50,7 @@ impl Store {
 
     fn read_route(self, known: StoredValue<String>) {
         let hash = hash();
-        self.visit(&Route::from(hash.as_str()));
+        self.visit(self.sharing().receive(&hash));
         known.set_value(hash);
     }
 
@@ -57,7 +59,7 @@ impl Store {
             // The user followed a link, and the browser has not reported it yet. The link wins.
             return self.read_route(known);
         }
-        let text = self.route.with_untracked(ToString::to_string);
+        let text = untrack(|| self.place_in_address_bar()).to_string();
         if text != hash() {
             let is_jump = self.seeks.try_update_value(|seeks| std::mem::take(&mut seeks.is_jump));
             let history = window().history();
@@ -77,11 +79,27 @@ impl Store {
     /// Goes to another place. The browser's Back returns to this one.
     pub(crate) fn go(self, route: &Route) {
         self.note_jump();
-        self.visit(route);
+        self.visit(route.clone().into());
     }
 
-    /// Opens a route that the user followed or typed.
-    fn visit(self, route: &Route) {
+    /// Opens the source of a place, and then goes there.
+    pub(super) fn open_place(self, place: Place) {
+        let source = link(&place.route);
+        let at = place.route.at;
+        self.open_at(Some(place), || match source {
+            SourceLink::Url(url) => self.open_url(&url),
+            SourceLink::Server(url) => self.connect(&url),
+            SourceLink::Page(_) => self.await_page(),
+            SourceLink::Capsule(text) => self.open_capsule(&text),
+            SourceLink::File(name) => self.reopen(name),
+            SourceLink::Simulation(seed) => self.simulate(seed),
+            SourceLink::Played(seed, steps) => self.replay(seed, &steps, at),
+            SourceLink::Scenario(text) => self.play_scenario(text),
+        });
+    }
+
+    /// Opens a place that the user followed or typed.
+    fn visit(self, mut place: Place) {
         let before = self.route.get_untracked();
         // A link without a source stays in the open one, so that a reload does too. On a server's own
         // page it means that server, never the simulation.
@@ -91,7 +109,8 @@ impl Store {
             }
             open => open,
         };
-        let route = &Route { source: route.source.clone().or(kept), ..route.clone() };
+        place.route.source = place.route.source.or(kept);
+        let route = place.route.clone();
         if route.source.as_ref().is_some_and(SourceLink::is_simulated) {
             self.note_way_back();
         }
@@ -102,19 +121,15 @@ impl Store {
             (wanted, _) => wanted.is_none(),
         };
         if !is_open {
-            self.seeks.update_value(|seeks| seeks.wanted = Some(route.clone()));
-            match &route.source {
-                Some(SourceLink::Url(url)) => self.open_url(url),
-                Some(SourceLink::Server(url)) => self.connect(url),
-                Some(SourceLink::Page(_)) => self.await_page(),
-                Some(SourceLink::Capsule(text)) => self.open_capsule(text),
-                Some(SourceLink::File(name)) => self.reopen(name.clone()),
-                Some(SourceLink::Simulation(seed)) => self.simulate(*seed),
-                Some(SourceLink::Played(seed, steps)) => self.replay(*seed, steps, route.at),
-                Some(SourceLink::Scenario(text)) => self.play_scenario(text.clone()),
-                None => {}
-            }
-            return;
+            return self.open_place(place);
+        }
+        if place.is_more_than_route() && place.signature.is_none() {
+            // A file may have to be read otherwise, and is opened apart from the person's own work.
+            let is_set_up = self.sharing().setup.with_untracked(|setup| *setup == place.setup);
+            let stays = self.session.with_untracked(|open| {
+                open.as_ref().is_some_and(|open| is_set_up || open.source.goes_on())
+            });
+            return if stays { self.enter_link(place) } else { self.open_place(place) };
         }
         if route.fork != before.fork {
             self.show_fork(route.fork);

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::server_of_page;
-use crate::model::route::{Page, Route, SourceLink};
+use crate::model::route::{Page, SourceLink};
 
 fn key(server: &str) -> String {
     format!("everview-nodes {server}")
@@ -57,17 +57,20 @@ impl Store {
         match node.zip(self.server()).filter(|(node, server)| node != server) {
             Some((node, server)) if is_own(&server) => self.link_at(&node),
             moved => {
-                let mut route = self.route.get_untracked();
-                route.source = moved.map(|(node, _)| SourceLink::Server(node)).or(route.source);
+                let mut place = untrack(|| self.place());
+                let moved = moved.map(|(node, _)| SourceLink::Server(node));
+                place.route.source = moved.or(place.route.source);
                 let page = location().href().unwrap_or_default();
-                format!("{}{route}", page.split('#').next().unwrap_or_default())
+                format!("{}{place}", page.split('#').next().unwrap_or_default())
             }
         }
     }
 
     /// Returns a link to this place on the page that a node serves.
     pub(crate) fn link_at(self, node: &str) -> String {
-        format!("{node}/{}", Route { source: None, ..self.route.get_untracked() })
+        let mut place = untrack(|| self.place());
+        place.route.source = None;
+        format!("{node}/{place}")
     }
 
     /// Remembers the nodes of a connection. Leads a key for some views to these, since it opens nothing else.

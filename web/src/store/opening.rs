@@ -15,14 +15,13 @@ impl Store {
         files.sort_by_key(|file| files::sort_key(&file.name()));
         let Some(first) = files.first() else { return };
         let name = files::log_name(&first.name(), files.len());
-        self.begin_opening();
         // A link to a file that this browser lacks leads to its place once that file is opened.
-        let is_awaited = |route: &Route| {
-            self.session.with_untracked(Option::is_none)
-                && route.source == Some(SourceLink::File(name.clone()))
-        };
-        let wanted = Some(self.route.get_untracked()).filter(is_awaited);
-        self.seeks.update_value(|seeks| seeks.wanted = wanted);
+        let file = Some(SourceLink::File(name.clone()));
+        let awaited = self.sharing().missed.get_value().filter(|link| link.route.source == file);
+        if let Some(link) = &awaited {
+            self.route.set(link.route.clone());
+        }
+        self.open_at(awaited, || self.begin_opening());
         if let Some(backend) = self.backend.get_value() {
             backend.ask(Request::OpenFile { name }, &files, Box::new(drop));
         }
@@ -99,6 +98,7 @@ impl Store {
         self.notice.set(None);
         self.mapping.set(None);
         self.origin().is_stranded.set(false);
+        self.announce_place();
     }
 
     pub(super) fn receive_failure(self, name: &str, reason: &str) {
@@ -115,7 +115,7 @@ impl Store {
     /// previous one. If the user opened a link, its positions and filters are applied.
     pub(super) fn forget_place(self, source: &Source) {
         self.is_playing.set(false);
-        self.travel().capsule.set(None);
+        self.sharing().comparison.set(None);
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
         self.travel().tour.update(|tour| {
@@ -126,7 +126,7 @@ impl Store {
         self.connection().set(None);
         self.simulated().cluster.set(None);
         self.simulated().regions.set(None);
-        let wanted = self.seeks.with_value(|seeks| seeks.wanted.clone());
+        let wanted = self.sharing().wanted.get_untracked().map(|place| place.route);
         self.route.update(|route| {
             let is_wanted = wanted.is_some();
             let wanted = wanted.unwrap_or_default();
@@ -139,21 +139,6 @@ impl Store {
         });
         if !matches!(source, Source::Server { .. }) {
             self.restore_playhead();
-        }
-    }
-
-    /// Applies the position, fork and filter of the link that the user opened, if there is one.
-    pub(super) fn restore_playhead(self) {
-        let wanted = self.seeks.try_update_value(|seeks| seeks.wanted.take()).flatten();
-        let Some(wanted) = wanted else { return };
-        if !wanted.filter.is_empty() {
-            self.send_filter();
-        }
-        if wanted.fork.is_some() {
-            self.show_fork(wanted.fork);
-        }
-        if let Some(position) = wanted.at {
-            self.seek(position);
         }
     }
 }

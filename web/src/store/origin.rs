@@ -1,5 +1,6 @@
 //! The way between real sources and the simulation, and what happens when a source does not open.
 
+use everview_protocol::session::Request;
 use gloo::storage::{SessionStorage, Storage as _};
 use leptos::prelude::*;
 
@@ -84,7 +85,9 @@ impl Store {
     /// Stays with what is open, after another source did not open. If nothing is, nothing is shown,
     /// and the route stays, so that a reload tries it again.
     pub(super) fn stay(self) {
-        self.seeks.update_value(|seeks| seeks.wanted = None);
+        self.sharing().missed.set_value(self.sharing().wanted.get_untracked());
+        self.sharing().wanted.set(None);
+        self.send(Request::Expect(None));
         match self.session.with_untracked(|open| Some(SourceLink::of(&open.as_ref()?.source))) {
             None => self.origin().is_stranded.set(true),
             Some(open) if open.is_within(&self.route.with_untracked(link)) => {}

@@ -1,29 +1,173 @@
-//! Capsules.
+//! The place: where this tab is, and the way to one that a link or capsule names.
+//!
+//! A place that is only a route is shown as soon as its source is open. One with a setup or a digest
+//! is announced to the worker, which answers once it has applied the setup. Links and capsules then
+//! end alike: the playhead moves, and the digest there is compared with the sender's.
 
-use everview_protocol::session::{OpenedCapsule, Request, SharedPlace};
+use everview_protocol::session::{
+    ExpectedLink, OpenedCapsule, Reply, Request, SeenDigest, Verdict,
+};
+use gloo::storage::{LocalStorage, Storage as _};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::route::{Bookmark, Breakpoint, Marks, SourceLink};
-use crate::model::share::bytes_from_text;
+use crate::model::place::Place;
+use crate::model::route::{Route, SourceLink};
+use crate::model::share::{Comparison, bytes_from_text};
+
+/// The key of the browser's secret in its storage.
+const SECRET: &str = "everview-url-secret";
+
+/// The state of the place beside the route.
+#[derive(Clone, Copy)]
+pub(crate) struct Sharing {
+    /// The setup of the open session, as the worker encodes it.
+    pub(super) setup: RwSignal<String>,
+    /// The place that the user opened, until it is shown.
+    pub(super) wanted: RwSignal<Option<Place>>,
+    /// The place of a link whose source did not open. Its file may yet be dropped.
+    pub(super) missed: StoredValue<Option<Place>>,
+    /// The place for which the next source is opened.
+    next: StoredValue<Option<Place>>,
+    /// The text with which this browser signs the URLs in its address bar.
+    secret: StoredValue<String>,
+    /// The comparison with the sender's digests, until the user dismisses it.
+    pub(crate) comparison: RwSignal<Option<Comparison>>,
+}
+
+impl Default for Sharing {
+    fn default() -> Self {
+        let secret = LocalStorage::get(SECRET).unwrap_or_else(|_| {
+            let secret = js_sys::Math::random().to_bits().to_string();
+            // A browser that stores nothing has no workspace that its own URLs could hide.
+            drop(LocalStorage::set(SECRET, &secret));
+            secret
+        });
+        Self {
+            setup: RwSignal::default(),
+            wanted: RwSignal::default(),
+            missed: StoredValue::default(),
+            next: StoredValue::default(),
+            secret: StoredValue::new(secret),
+            comparison: RwSignal::default(),
+        }
+    }
+}
+
+impl Sharing {
+    /// Reads the text of the address bar.
+    pub(super) fn receive(self, text: &str) -> Place {
+        self.secret.with_value(|secret| Place::from(text).received_by(secret))
+    }
+}
 
 impl Store {
-    /// Returns the place on the page that a capsule contains.
-    pub(crate) fn shared_place(self) -> SharedPlace {
-        self.route.with_untracked(|route| SharedPlace {
-            position: route.at,
-            marks: [route.marks.a, route.marks.b],
-            bookmarks: route
-                .bookmarks
-                .iter()
-                .map(|bookmark| (bookmark.position, bookmark.name.clone()))
-                .collect(),
-            breakpoints: route
-                .breakpoints
-                .iter()
-                .map(|breakpoint| (breakpoint.view.clone(), breakpoint.condition.clone()))
-                .collect(),
+    /// Returns the state of the place.
+    pub(crate) fn sharing(self) -> Sharing {
+        self.sharing.get_value()
+    }
+
+    /// Returns where this tab is.
+    pub(crate) fn place(self) -> Place {
+        let route = self.route.get();
+        let setup = self.sharing().setup.get();
+        self.session.with(|open| match open {
+            Some(open) => Place::of(route, setup, open),
+            None => route.into(),
         })
+    }
+
+    /// Returns the place for the address bar. A link stays there until it is shown, so that a reload tries it again.
+    pub(super) fn place_in_address_bar(self) -> Place {
+        let Sharing { wanted, missed, secret, .. } = self.sharing();
+        let is_open = self.session.with(Option::is_some);
+        let Some(link) = wanted.get().or_else(|| missed.get_value().filter(|_| !is_open)) else {
+            return secret.with_value(|secret| self.place().signed(secret));
+        };
+        // Meanwhile, the route follows the playhead and the fork of what is open.
+        let route = Route { at: link.route.at, fork: link.route.fork, ..self.route.get() };
+        Place { route, ..link }
+    }
+
+    /// Calls `open`, which opens a source, and goes to a place in that.
+    pub(super) fn open_at(self, place: Option<Place>, open: impl FnOnce()) {
+        self.sharing().next.set_value(place);
+        open();
+    }
+
+    /// Tells the worker the link for which a source is opened, or that there is none.
+    pub(super) fn announce_place(self) {
+        let place = self.sharing().next.try_update_value(Option::take).flatten();
+        self.sharing().missed.set_value(None);
+        self.sharing().wanted.set(place.clone());
+        match place.filter(Place::is_more_than_route) {
+            Some(place) => self.await_link(place.to_link(), place),
+            None => self.send(Request::Expect(None)),
+        }
+    }
+
+    /// Goes to the place of a link in the source that is open.
+    pub(super) fn enter_link(self, place: Place) {
+        self.sharing().wanted.set(Some(place.clone()));
+        self.await_link(ExpectedLink { is_open: true, ..place.to_link() }, place);
+    }
+
+    fn await_link(self, link: ExpectedLink, mut place: Place) {
+        self.ask(Request::Expect(Some(link)), move |reply| {
+            place.route.fork = match reply {
+                Reply::Place(fork) => fork.or(place.route.fork),
+                Reply::Impossible(reason) => {
+                    self.notice.set(Some(format!("This is not what the link showed: {reason}.")));
+                    None
+                }
+                // Another opening has replaced it.
+                _ => return,
+            };
+            self.sharing().wanted.set(None);
+            self.show_shared(place, None);
+        });
+    }
+
+    /// Goes to the place that the user opened, if that is only a route.
+    pub(super) fn restore_playhead(self) {
+        let wanted = self.sharing().wanted.get_untracked();
+        let Some(Place { route, .. }) = wanted.filter(|place| !place.is_more_than_route()) else {
+            return;
+        };
+        self.sharing().wanted.set(None);
+        self.restore_list_and_fork(&route);
+        if let Some(position) = route.at {
+            self.seek(position);
+        }
+    }
+
+    fn restore_list_and_fork(self, route: &Route) {
+        if !route.filter.is_empty() {
+            self.send_filter();
+        }
+        if route.fork != untrack(|| self.fork()).map(|shown| shown.number) {
+            self.ask(Request::LookAt { fork: route.fork }, move |reply| {
+                if matches!(reply, Reply::Impossible(_)) {
+                    let text =
+                        "This is the log itself: the link names a what-if that it does not hold.";
+                    self.notice.set(Some(text.into()));
+                }
+            });
+        }
+    }
+
+    /// Shows the place of a link or capsule, and compares it with what its sender saw.
+    fn show_shared(self, place: Place, capsule: Option<Verdict>) {
+        self.is_playing.set(false);
+        self.restore_list_and_fork(&place.route);
+        let request = place.position().map_or(Request::Follow, |at| Request::Seek { position: at });
+        self.ask(request, move |_| {
+            let Some(found) = self.session.with_untracked(|open| open.as_ref().map(SeenDigest::of))
+            else {
+                return;
+            };
+            self.sharing().comparison.set(Comparison::of(&place, &found, capsule));
+        });
     }
 
     /// Opens the capsule in a route.
@@ -37,23 +181,11 @@ impl Store {
 
     /// Shows the place that an opened capsule contains.
     pub(super) fn receive_capsule(self, capsule: OpenedCapsule) {
-        let SharedPlace { position, marks: [a, b], bookmarks, breakpoints } = capsule.place.clone();
+        let place = Place::from(capsule.place.as_str());
         let source = self.session.with_untracked(|session| {
             session.as_ref().map(|session| SourceLink::of(&session.source))
         });
-        self.route.update(|route| {
-            route.source = source;
-            route.marks = Marks { a, b };
-            route.bookmarks =
-                bookmarks.into_iter().map(|(position, name)| Bookmark { position, name }).collect();
-            route.breakpoints = breakpoints
-                .into_iter()
-                .map(|(view, condition)| Breakpoint { view, condition })
-                .collect();
-        });
-        self.travel().capsule.set(Some(capsule));
-        if let Some(position) = position {
-            self.seek(position);
-        }
+        self.route.set(Route { source, ..place.route.clone() });
+        self.show_shared(place, Some(capsule.verdict));
     }
 }

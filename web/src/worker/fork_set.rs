@@ -211,14 +211,60 @@ impl ForkSet {
         self.forks.iter().map(|(number, fork)| (number, fork.plan.clone())).collect()
     }
 
+    /// Returns the plan of the fork that is shown, after those of the forks that it was made from.
+    pub(super) fn lineage(&self) -> Vec<(u64, ForkPlan)> {
+        let plan = |number: Option<u64>| Some((number?, self.forks.get(number?)?.plan.clone()));
+        // A parent has a lower number, unless a capsule was tampered with.
+        let parent =
+            |(number, child): &(u64, ForkPlan)| plan(child.parent.filter(|it| it < number));
+        let mut lineage: Vec<_> = std::iter::successors(plan(self.current), parent).collect();
+        lineage.reverse();
+        lineage
+    }
+
+    /// Adds the forks of a lineage, except those that exist already. Returns the number that the
+    /// last one has here.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the log refuses a change. The forks stay as they were.
+    pub(super) fn adopt(
+        &mut self,
+        lineage: Vec<(u64, ForkPlan)>,
+    ) -> Result<Option<u64>, WhatIfError> {
+        let mut plans = self.plans();
+        let known = plans.len();
+        let mut parent = None;
+        for (wanted, plan) in lineage {
+            let plan = ForkPlan { parent, ..plan };
+            let existing = plans.iter().find(|(_, other)| *other == plan).map(|it| it.0);
+            let next = plans.last().map_or(1, |(last, _)| last + 1);
+            let number = existing.unwrap_or(wanted.min(u32::MAX.into()).max(next));
+            plans.extend(existing.is_none().then_some((number, plan)));
+            parent = Some(number);
+        }
+        if known < plans.len() {
+            self.update_trunk()?;
+            self.make(plans)?;
+        }
+        Ok(parent)
+    }
+
     /// Makes forks from plans. If they belong to another log, there are none.
     pub(super) fn restore(&mut self, plans: Vec<(u64, ForkPlan)>) {
-        let edits = plans.iter().flat_map(|(_, plan)| &plan.edits);
-        let numbers = edits.flat_map(|edit| &edit.events).filter_map(number_of);
-        self.made_up = numbers.max().unwrap_or_default();
-        let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
-        self.forks = Forks::of_plans(trunk, plans).unwrap_or_default();
+        if self.make(plans).is_err() {
+            self.forks = Forks::default();
+        }
         self.show_fork(self.current.filter(|number| self.forks.get(*number).is_some()));
+    }
+
+    fn make(&mut self, plans: Vec<(u64, ForkPlan)>) -> Result<(), ForkError> {
+        let edits = plans.iter().flat_map(|(_, plan)| &plan.edits);
+        let made_up = edits.flat_map(|edit| &edit.events).filter_map(number_of).max();
+        let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
+        self.forks = Forks::of_plans(trunk, plans)?;
+        self.made_up = made_up.unwrap_or_default();
+        Ok(())
     }
 
     /// Returns all forks, each after its parent.

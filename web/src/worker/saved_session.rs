@@ -1,4 +1,4 @@
-//! Sessions as bytes: for the browser to keep, and as capsules to share.
+//! Sessions as bytes, for the browser to keep.
 //!
 //! A kept session has two parts: the events as the engine stores them, and their description, which
 //! is a capsule without events. That of a server's log has the cursor in place of definitions.
@@ -6,31 +6,18 @@
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,
 };
-use everview_protocol::session::{
-    OpenedCapsule, RefusedRecord, SharedCapsule, SharedPlace, Source, Verdict,
-};
+use everview_protocol::session::{RefusedRecord, Source};
 use everview_sync::definitions;
 use serde::{Deserialize, Serialize};
 
 use super::fork_set::ForkSet;
 use super::opening::{LIMITS, OpenedLog};
-use crate::model::format::host;
 
 /// The maximum number of bytes of a description.
 const MAX_ABOUT_BYTES: u64 = 64 << 20;
 
 /// The maximum number of bytes of all kept sessions together.
 pub(super) const MAX_KEPT: u64 = 1 << 30;
-
-/// The maximum number of bytes of the events in a capsule. Every release opens capsules of up to 64 MiB, and the
-/// rest is left for definitions and forks.
-const INSIDE_BYTES: usize = 60 << 20;
-
-/// The number of positions at which the views of a capsule are compared.
-const DIGESTS: u32 = 64;
-
-/// The beginning of the name of a session that was opened from a capsule.
-const CAPSULE_OF: &str = "capsule of ";
 
 /// Boards are stored among the breakpoints of a capsule, under this name, which no view can have.
 /// So capsules with boards have the layout of those without.
@@ -64,7 +51,7 @@ impl ReadReport {
 }
 
 /// Returns boards as an entry among breakpoints, if there are any.
-pub(super) fn entry_of(boards: &str) -> Option<(String, String)> {
+fn entry_of(boards: &str) -> Option<(String, String)> {
     (!boards.is_empty()).then(|| (BOARDS.into(), boards.into()))
 }
 
@@ -174,27 +161,8 @@ pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<OpenedLog, ReopenErr
     Ok(opened(capsule, engine, true))
 }
 
-/// Opens a capsule with its events. The session gets another name, so that it does not replace the
-/// kept session from which the capsule was made.
-///
-/// # Errors
-///
-/// Returns an error if a part is damaged, or if the views cannot be defined.
-pub(super) fn uncapsule(
-    mut capsule: Capsule,
-    events: &[u8],
-) -> Result<(OpenedLog, OpenedCapsule), ReopenError> {
-    let mut engine = replay(&capsule, events)?;
-    let opened_capsule = OpenedCapsule {
-        name: capsule.name.clone(),
-        place: place_of(&capsule),
-        verdict: verdict(&capsule, &mut engine),
-    };
-    capsule.name.insert_str(0, CAPSULE_OF);
-    Ok((opened(capsule, engine, false), opened_capsule))
-}
-
-fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
+/// Folds events into the views of a capsule.
+pub(super) fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
     let parsed = definitions::parse(&capsule.definitions)
         .map_err(|error| ReopenError::Parse(error.to_string()))?;
     let mut engine = Engine::new(LIMITS);
@@ -204,83 +172,11 @@ fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
     Ok(engine)
 }
 
-fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
+/// Returns the session of a capsule whose events an engine has.
+pub(super) fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
     let Capsule { name, definitions, forks, breakpoints, .. } = capsule;
     let report = ReadReport::from_entries(&breakpoints).unwrap_or_default();
     let boards = breakpoints.into_iter().find(|(view, _)| view == BOARDS).unwrap_or_default().1;
     let source = Source::File { name, url: None };
     OpenedLog { source, engine, definitions, boards, forks, is_stored, report }
-}
-
-fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {
-    let divergence = match capsule.check(engine) {
-        Ok(digest) => {
-            let digest = digest.to_string();
-            let positions = capsule.proof.len() as u64;
-            return Verdict::Reproduced { digest, positions };
-        }
-        Err(divergence) => divergence,
-    };
-    let reason = divergence.to_string();
-    let (after, at) = if let Divergence::Views { after, at, .. } = divergence {
-        (after.get(), at.get())
-    } else {
-        let common = engine.head().min(capsule.head()).get();
-        (common, common + 1)
-    };
-    Verdict::Diverged { after, at, reason }
-}
-
-fn place_of(capsule: &Capsule) -> SharedPlace {
-    let number = |(position, name): &(Position, String)| (position.get(), name.clone());
-    SharedPlace {
-        position: capsule.position.map(Position::get),
-        marks: capsule.marks.map(|mark| mark.map(Position::get)),
-        bookmarks: capsule.bookmarks.iter().map(number).collect(),
-        breakpoints: capsule
-            .breakpoints
-            .iter()
-            .filter(|(view, _)| view != BOARDS)
-            .cloned()
-            .collect(),
-    }
-}
-
-/// Makes a capsule, with the events if they fit. Returns nothing if they do not and their
-/// source is not a file, which others could have.
-pub(super) fn capsule(
-    source: &Source,
-    definitions: &str,
-    fork_set: &mut ForkSet,
-    place: SharedPlace,
-) -> Option<SharedCapsule> {
-    let forks = fork_set.plans();
-    let engine = fork_set.root_mut();
-    // The estimate comes first, since making the bytes could take all the memory.
-    let is_few = engine.log().stored_bytes() <= 2 * INSIDE_BYTES;
-    let events = is_few.then(|| engine.store(Position::START));
-    let events = events.filter(|events| events.len() <= INSIDE_BYTES);
-    let name = match source {
-        Source::Simulation { seed } => format!("simulation-{seed}"),
-        Source::Scenario { .. } => "simulated-scenario".to_owned(),
-        Source::Server { url } => host(url).to_owned(),
-        Source::File { name, .. } => name.trim_start_matches(CAPSULE_OF).to_owned(),
-    };
-    let has_events = events.is_some();
-    let is_kept = matches!(source, Source::File { url: None, .. });
-    (has_events || is_kept).then(|| {
-        let position = |(position, name)| (Position::new(position), name);
-        let capsule = Capsule {
-            name: name.clone(),
-            events,
-            definitions: definitions.into(),
-            proof: Capsule::proof(engine, DIGESTS),
-            position: place.position.map(Position::new),
-            marks: place.marks.map(|mark| mark.map(Position::new)),
-            bookmarks: place.bookmarks.into_iter().map(position).collect(),
-            breakpoints: place.breakpoints,
-            forks,
-        };
-        SharedCapsule { name: format!("{name}.everview"), bytes: capsule.to_bytes(), has_events }
-    })
 }

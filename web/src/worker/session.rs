@@ -21,6 +21,7 @@ mod playhead;
 mod remote;
 mod replay;
 mod requests;
+mod sharing;
 mod simulated;
 
 use everview_core::{ColdStorage, Command, Position, Progress};
@@ -28,7 +29,7 @@ use everview_protocol::inquiry::playhead::{playhead, types};
 use everview_protocol::inquiry::question::Playhead;
 use everview_protocol::session::{
     BuildingState, Filter, HistoryQuery, IntakeState, Keeping, MemoryState, Reply, SearchState,
-    SessionState, SharedPlace, Source, Update, ViewPage, ViewQuery, WorkerMessage,
+    SessionState, Source, Update, ViewPage, ViewQuery, WorkerMessage,
 };
 
 use super::budget::MemoryBudget;
@@ -40,7 +41,7 @@ use super::list::EventList;
 use super::opening::OpenedLog;
 use super::row::history;
 use super::rows::definition;
-use super::saved_session::{ReadReport, SessionParts, TooLarge, capsule};
+use super::saved_session::{ReadReport, SessionParts, TooLarge};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
@@ -49,10 +50,6 @@ use remote::RemoteLog;
 pub(super) use remote::{Inquiry, InquiryError};
 use requests::ShellJob;
 use simulated::RegionsPage;
-
-/// The reason why a capsule cannot be made.
-const TOO_MANY: &str =
-    "its events would take more than 60 MB. Save a part of them from the time bar instead";
 
 /// The events in one step of building the past. With tables and sums, they take a few milliseconds.
 const PAST_STEP_EVENTS: usize = 8_192;
@@ -99,6 +96,7 @@ pub(super) struct Session {
     reported: Option<(SessionState, SearchState)>,
     regions: RegionsPage,
     study: Option<StudyRun>,
+    sharing: sharing::Sharing,
     outbox: Vec<WorkerMessage>,
     jobs: Vec<ShellJob>,
 }
@@ -144,6 +142,7 @@ impl Session {
             reported: None,
             regions: RegionsPage::default(),
             study: None,
+            sharing: sharing::Sharing::default(),
             outbox: Vec::new(),
             jobs: Vec::new(),
         }
@@ -152,6 +151,7 @@ impl Session {
     /// Replaces the open log.
     pub(super) fn open(&mut self, opened: OpenedLog) {
         self.leave_node();
+        self.sharing.note_opened();
         self.loading_page = None;
         self.source = opened.source;
         self.fork_set = ForkSet::new(opened.engine);
@@ -266,6 +266,7 @@ impl Session {
         while self.is_building() && !is_due() {
             self.build();
         }
+        let is_simulating = self.follow_link(is_due);
         let log = self.fork_set.engine().log();
         let searches_here = self.mode.remote().is_none();
         if searches_here {
@@ -274,7 +275,7 @@ impl Session {
         let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
         let is_busy = self.fold_preview(is_due) || is_busy;
         let is_busy = self.replay_draft(is_due) || is_busy;
-        let is_busy = self.study_on(is_due) || is_busy;
+        let is_busy = self.study_on(is_due) || is_simulating || is_busy;
         self.build_past(is_due) || is_busy
     }
 
@@ -315,24 +316,6 @@ impl Session {
         match history(self.fork_set.engine_mut(), query) {
             Some(history) => Reply::History(history),
             None => Reply::Impossible(format!("no view `{}`", query.view)),
-        }
-    }
-
-    fn capsule(&mut self, mut place: SharedPlace) -> Reply {
-        if let Some(view) = self.fork_set.root().absent_views().first() {
-            return Reply::Impossible(format!(
-                "a capsule cannot hold the Rust code of the view `{view}`"
-            ));
-        }
-        if let Some(view) = self.mode.page().and_then(page::PageCopy::recorded_view) {
-            return Reply::Impossible(format!(
-                "a capsule cannot hold the page’s code of the view `{view}`"
-            ));
-        }
-        place.breakpoints.extend(super::saved_session::entry_of(&self.boards.text));
-        match capsule(&self.source, &self.definitions, &mut self.fork_set, place) {
-            Some(capsule) => Reply::Capsule(capsule),
-            None => Reply::Impossible(TOO_MANY.into()),
         }
     }
 
@@ -414,6 +397,7 @@ impl Session {
             Some(remote) => self.list.state(&remote.end()),
             None => self.list.state(self.fork_set.engine().log()),
         };
+        self.send_setup();
         let now = (self.state(), search);
         if self.reported.as_ref().is_none_or(|reported| reported.1 != now.1) {
             self.outbox.push(WorkerMessage::Update(Update::Search(now.1)));

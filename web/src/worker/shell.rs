@@ -29,6 +29,7 @@ use gloo::timers::future::TimeoutFuture;
 use wasm_bindgen_futures::spawn_local;
 use web_sys::{Blob, File};
 
+use super::capsule::uncapsule;
 use super::example::{EXAMPLE, example, example_views};
 use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
@@ -277,8 +278,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         if *shell.opening.borrow() != number {
             return;
         }
-        let opened =
-            capsule.and_then(|(capsule, events)| Ok(saved_session::uncapsule(capsule, &events)?));
+        let opened = capsule.and_then(|(capsule, events)| Ok(uncapsule(capsule, &events)?));
         match opened {
             Ok((opened, opened_capsule)) => {
                 place(&shell, opened);

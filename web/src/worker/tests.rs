@@ -10,6 +10,7 @@ mod defining;
 mod followed;
 mod futures;
 mod kept;
+mod link;
 mod page;
 mod regions;
 mod replay;

@@ -3,7 +3,7 @@ use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period};
 
 use super::*;
 
-fn some_text(rng: &mut Rng) -> String {
+pub(crate) fn some_text(rng: &mut Rng) -> String {
     const CHARS: [char; 16] =
         ['a', 'Z', '0', ' ', '&', '=', '?', '#', '/', '%', '+', '-', 'é', '✓', '"', '\u{1F600}'];
     let length = rng.below(8) + 1;
@@ -31,7 +31,7 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
     BoardChoice { range, filters, measure }
 }
 
-fn some_route(rng: &mut Rng) -> Route {
+pub(crate) fn some_route(rng: &mut Rng) -> Route {
     let page = match rng.below(11) {
         0 => Page::Overview,
         1 => Page::Streams,

@@ -1,6 +1,6 @@
 use everview_core::Rng;
 
-use super::{bytes_from_text, link, text_from_bytes};
+use super::*;
 
 #[test]
 fn bytes_come_back_from_their_letters() {
@@ -24,4 +24,35 @@ fn a_link_is_no_longer_than_links_are_passed_on() {
     let short = link("https://example.org/x?y#/views", b"abc");
     assert_eq!(short.as_deref(), Some("https://example.org/x?y#/?src=capsule:YWJj"));
     assert_eq!(link("https://example.org/", &[0; 4_500]), None);
+}
+
+#[test]
+fn a_capsule_is_offered_where_a_link_cannot_carry_the_place() {
+    let is_link = |length: usize, source: &Source, has_commands| {
+        matches!(LinkOffer::of("x".repeat(length), source, has_commands), LinkOffer::Link { .. })
+    };
+    let server = Source::Server { url: "http://localhost:4300".into() };
+    let simulation = Source::Simulation { seed: 1 };
+    assert!(is_link(MAX_LINK_LENGTH, &server, true) && is_link(9, &simulation, false));
+    assert!(!is_link(MAX_LINK_LENGTH + 1, &server, false));
+    assert!(!is_link(9, &simulation, true));
+    assert!(!is_link(9, &Source::of_page("http://localhost:5173"), false));
+}
+
+#[test]
+fn only_the_senders_digest_is_reproduced() {
+    let log = || Some(Verdict::Reproduced { digest: "00".into(), positions: 10 });
+    let is_reproduced = |place: &str, position, digest: &str, capsule| {
+        let found = SeenDigest { position, digest: digest.into() };
+        Comparison::of(&place.into(), &found, capsule).map(|it| it.is_reproduced)
+    };
+    for capsule in [None, log()] {
+        assert_eq!(is_reproduced("#/?fork=1&seen=9:ab", 9, "ab", capsule.clone()), Some(true));
+        assert_eq!(is_reproduced("#/?fork=1&seen=9:ab", 9, "cd", capsule.clone()), Some(false));
+        assert_eq!(is_reproduced("#/?fork=1&seen=9:ab", 8, "ab", capsule), Some(false));
+    }
+    let other = Verdict::Diverged { after: 2, at: 3, reason: String::new() };
+    assert_eq!(is_reproduced("#/?seen=1:ab", 1, "ab", Some(other)), Some(false));
+    assert_eq!(is_reproduced("#/?at=3", 3, "ab", log()), Some(true));
+    assert_eq!(is_reproduced("#/?at=3", 3, "ab", None), None);
 }

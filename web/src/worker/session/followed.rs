@@ -284,6 +284,11 @@ impl FollowedServer {
         }
     }
 
+    /// Returns true once the tab or the node has every event to which a link may lead.
+    pub(super) const fn is_complete(&self) -> bool {
+        self.state.is_complete
+    }
+
     /// Returns the URLs of all known nodes.
     pub(super) fn nodes(&self) -> &[String] {
         &self.state.nodes

@@ -1,16 +1,14 @@
 //! Sharing an open log as a capsule, and opening it elsewhere.
 
 use everview_core::{Capsule, Edit, NewEvent, Position};
-use everview_protocol::session::{
-    Reply, Request, SharedCapsule, SharedPlace, Source, Verdict, WhatIf,
-};
+use everview_protocol::session::{Reply, Request, SharedCapsule, Source, Verdict, WhatIf};
 
 use super::{file, orders, page, reply, simulated};
-use crate::worker::saved_session::uncapsule;
+use crate::worker::capsule::uncapsule;
 use crate::worker::session::Session;
 
-fn made(session: &mut Session, place: SharedPlace) -> SharedCapsule {
-    match reply(session, Request::Capsule(place)) {
+fn made(session: &mut Session, route: &str) -> SharedCapsule {
+    match reply(session, Request::Capsule { route: route.into() }) {
         Reply::Capsule(capsule) => capsule,
         other => panic!("expected a capsule, found {other:?}"),
     }
@@ -32,10 +30,10 @@ fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     let kept =
         crate::worker::saved_session::reopen(&session.take_unsaved().unwrap().about, &events)
             .unwrap();
-    let (capsule, events) = read(&made(&mut session, SharedPlace::default()));
+    let (capsule, events) = read(&made(&mut session, ""));
     let (shared, told) = uncapsule(capsule, &events).unwrap();
 
-    assert_eq!(told.place, SharedPlace::default());
+    assert_eq!(told.place, format!("#/?seen=30:{}", session.state().digest));
     for opened in [kept, shared] {
         let mut again = Session::new();
         again.open(opened);
@@ -50,28 +48,44 @@ fn a_capsule_is_opened_as_it_was_made() {
     reply(&mut session, Request::Fork(WhatIf::Without { position: 3 }));
     let forks = session.state().forks;
     reply(&mut session, Request::LookAt { fork: None });
-    let place = SharedPlace {
-        position: Some(7),
-        marks: [Some(2), None],
-        bookmarks: vec![(5, "here".into())],
-        breakpoints: vec![("orders".into(), "total < 0".into())],
-    };
-    let shared = made(&mut session, place.clone());
+    reply(&mut session, Request::Follow);
+    let digest = session.state().digest;
+    reply(&mut session, Request::LookAt { fork: Some(1) });
+    reply(&mut session, Request::Seek { position: 7 });
+    let screen = "a=2&sel=row:o1&cell=total&tab=why&bookmark=5:here&break=orders:total";
+    let shared = made(&mut session, &format!("#/views/orders?src=file:orders.ndjson&{screen}"));
+    let place = format!("#/views/orders?at=7&fork=1&{screen}&seen=7:{}", session.state().digest);
     assert_eq!((shared.name.as_str(), shared.has_events), ("orders.ndjson.everview", true));
 
     let (capsule, events) = read(&shared);
     let (opened, told) = uncapsule(capsule, &events).unwrap();
-    let digest = session.state().digest;
     assert_eq!(told.verdict, Verdict::Reproduced { digest, positions: 30 });
-    assert_eq!((told.place, told.name), (place.clone(), "orders.ndjson".into()));
+    assert_eq!(told.place, place);
     let source = Source::File { name: "capsule of orders.ndjson".into(), url: None };
     assert_eq!(opened.source, source);
     let mut again = Session::new();
     again.open(opened);
     assert_eq!(again.state().forks, forks);
+    reply(&mut again, Request::LookAt { fork: Some(1) });
+    reply(&mut again, Request::Seek { position: 7 });
+    assert_eq!(again.state().digest, session.state().digest);
     assert_eq!(page(&mut again, "orders", None, ""), page(&mut session, "orders", None, ""));
     // A capsule that is made from an opened one has the same stream.
-    assert_eq!(made(&mut again, place).name, shared.name);
+    assert_eq!(made(&mut again, "").name, shared.name);
+}
+
+#[test]
+fn a_capsule_without_the_text_of_a_place_opens_at_its_fields() {
+    let (capsule, events) = read(&made(&mut file(&orders(30)), ""));
+    let capsule = Capsule {
+        position: Some(Position::new(7)),
+        marks: [Some(Position::new(2)), None],
+        bookmarks: vec![(Position::new(5), "here".into())],
+        breakpoints: vec![("orders".into(), "total".into()), (String::new(), "[]".into())],
+        ..capsule
+    };
+    let (_, told) = uncapsule(capsule, &events).unwrap();
+    assert_eq!(told.place, "#/?at=7&a=2&bookmark=5:here&break=orders:total");
 }
 
 #[test]
@@ -80,7 +94,7 @@ fn a_capsule_holds_megabytes_of_events() {
         let note = format!(r#""data":{{"note":"{}","#, format!("{number} ").repeat(40_000));
         super::order_event(number).replace(r#""data":{"#, &note) + "\n"
     };
-    let shared = made(&mut file(&(0..30).map(long).collect::<String>()), SharedPlace::default());
+    let shared = made(&mut file(&(0..30).map(long).collect::<String>()), "");
     let (capsule, events) = read(&shared);
     assert!(shared.has_events && 3_000_000 < events.len(), "{}", events.len());
     let (_, told) = uncapsule(capsule, &events).unwrap();
@@ -89,14 +103,14 @@ fn a_capsule_holds_megabytes_of_events() {
 
 #[test]
 fn another_stream_diverges_where_it_is_another() {
-    let shared = made(&mut file(&orders(30)), SharedPlace::default());
+    let shared = made(&mut file(&orders(30)), "");
     let (capsule, _) = read(&shared);
     let other = orders(30).replacen("\"customer\":\"c1\"", "\"customer\":\"c9\"", 1);
-    let (_, events) = read(&made(&mut file(&other), SharedPlace::default()));
+    let (_, events) = read(&made(&mut file(&other), ""));
     let (_, told) = uncapsule(capsule.clone(), &events).unwrap();
     assert!(matches!(told.verdict, Verdict::Diverged { after: 2, at: 3, .. }), "{told:?}");
 
-    let (_, events) = read(&made(&mut file(&orders(28)), SharedPlace::default()));
+    let (_, events) = read(&made(&mut file(&orders(28)), ""));
     let (_, told) = uncapsule(capsule, &events).unwrap();
     assert!(matches!(told.verdict, Verdict::Diverged { after: 28, at: 29, .. }), "{told:?}");
 }
@@ -106,7 +120,7 @@ fn a_simulated_shop_is_handed_on_with_its_events() {
     let mut session = simulated(3);
     session.advance(5_000);
     let head = session.state().head;
-    let (capsule, events) = read(&made(&mut session, SharedPlace::default()));
+    let (capsule, events) = read(&made(&mut session, ""));
     assert_eq!(capsule.head(), Position::new(head));
     let (_, told) = uncapsule(capsule, &events).unwrap();
     assert!(matches!(told.verdict, Verdict::Reproduced { .. }), "{told:?}");
@@ -114,7 +128,7 @@ fn a_simulated_shop_is_handed_on_with_its_events() {
 
 #[test]
 fn futures_that_do_not_fit_are_left_out() {
-    let shared = made(&mut file(&orders(30)), SharedPlace::default());
+    let shared = made(&mut file(&orders(30)), "");
     let (mut capsule, events) = read(&shared);
     let event = NewEvent {
         id: "1".into(),

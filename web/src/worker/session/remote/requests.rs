@@ -138,7 +138,7 @@ impl Session {
             | Request::Noticed
             | Request::Misspelt
             | Request::Draft(DraftRequest::Preview { .. })
-            | Request::Capsule(_) => {
+            | Request::Capsule { .. } => {
                 if self.absence().is_none() {
                     self.prepare_engine(&request, origin);
                     return Some(request);

@@ -1,0 +1,83 @@
+//! The setup of a place: what turns a source into the rows that a person sees.
+//!
+//! Its text is JSON, compressed with zlib and written in base64 for URLs. The checksum of zlib shows
+//! a link that was cut short.
+
+use std::io::{self, Read as _};
+use std::str::FromStr;
+
+use everview_core::{Capsule, ForkPlan};
+use everview_protocol::session::ChosenMapping;
+use flate2::Compression;
+use flate2::read::{ZlibDecoder, ZlibEncoder};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::model::share::{bytes_from_text, text_from_bytes};
+
+#[cfg(test)]
+mod tests;
+
+/// The maximum number of bytes that a setup unpacks to.
+const MAX_BYTES: u64 = 16 << 20;
+
+/// The mapping, the definitions, the boards and the what-if, as far as the source does not bring them.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Setup {
+    /// The mappings with which the files were read.
+    pub(super) mappings: Vec<ChosenMapping>,
+    /// True if the files were not sorted, although they are not in the order of their times.
+    pub(super) keeps_order: bool,
+    /// The text of the definitions; none for those of a server or a simulation.
+    pub(super) definitions: Option<String>,
+    /// The boards as JSON; empty if there are none, or if a server has them.
+    pub(super) boards: String,
+    /// The fork that is shown, after those that it was made from.
+    #[serde(serialize_with = "write_forks", deserialize_with = "read_forks")]
+    pub(super) forks: Vec<(u64, ForkPlan)>,
+}
+
+/// A text that is no setup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the link was cut short or changed")]
+pub(super) struct DamagedSetup;
+
+impl Setup {
+    /// Returns the text for a URL, which is empty for an empty setup.
+    pub(super) fn to_text(&self) -> io::Result<String> {
+        let mut packed = Vec::new();
+        if *self != Self::default() {
+            let json = serde_json::to_vec(self)?;
+            ZlibEncoder::new(json.as_slice(), Compression::best()).read_to_end(&mut packed)?;
+        }
+        Ok(text_from_bytes(&packed))
+    }
+}
+
+impl FromStr for Setup {
+    type Err = DamagedSetup;
+
+    fn from_str(text: &str) -> Result<Self, DamagedSetup> {
+        if text.is_empty() {
+            return Ok(Self::default());
+        }
+        let packed = bytes_from_text(text).ok_or(DamagedSetup)?;
+        let mut json = Vec::new();
+        let mut decoder = ZlibDecoder::new(packed.as_slice()).take(MAX_BYTES);
+        decoder.read_to_end(&mut json).map_err(|_| DamagedSetup)?;
+        serde_json::from_slice(&json).map_err(|_| DamagedSetup)
+    }
+}
+
+/// Writes forks as a capsule that has nothing else, so that their plans have one versioned layout.
+fn write_forks<S: Serializer>(forks: &[(u64, ForkPlan)], out: S) -> Result<S::Ok, S::Error> {
+    let capsule = || Capsule { forks: forks.into(), ..Capsule::default() }.to_bytes();
+    (!forks.is_empty()).then(|| text_from_bytes(&capsule())).serialize(out)
+}
+
+fn read_forks<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<(u64, ForkPlan)>, D::Error> {
+    use serde::de::Error as _;
+    let Some(text) = Option::<String>::deserialize(input)? else { return Ok(Vec::new()) };
+    let bytes = bytes_from_text(&text).ok_or_else(|| D::Error::custom(DamagedSetup))?;
+    Ok(Capsule::from_bytes(&bytes, MAX_BYTES).map_err(D::Error::custom)?.forks)
+}
