@@ -5,8 +5,10 @@ use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use everview_core::{
-    Capsule, CapsuleError, DefineError, Divergence, Engine, Limits, Position, StoredError,
+    Capsule, CapsuleError, DefineError, Digest, Divergence, Engine, ForkError, Forks, Limits,
+    Position, StoredError,
 };
+use everview_protocol::session::{CapsuleTexts, SeenDigest, place_field};
 use everview_sync::definitions::{self, DefinitionsError};
 
 use super::replay::{ReplayError, ReplayOutcome, ReplaySources};
@@ -72,6 +74,10 @@ pub(crate) enum CapsuleFailure {
     Define(#[from] DefineError),
     #[error("✗ diverged: {0}")]
     Diverged(#[from] Divergence),
+    #[error("✗ diverged: its what-if cannot be made: {0}")]
+    Fork(#[from] ForkError),
+    #[error("✗ diverged: its sender saw the digest {} at #{}, found {found}", seen.digest, seen.position)]
+    Unseen { seen: SeenDigest, found: Digest },
 }
 
 impl CapsuleFailure {
@@ -82,7 +88,7 @@ impl CapsuleFailure {
             Self::Replay(error) => error.exit_code(),
             Self::Elsewhere { .. } | Self::TooLarge => 2,
             Self::Capsule { .. } | Self::Events(_) | Self::Parse(_) | Self::Define(_) => 3,
-            Self::Diverged(_) => 5,
+            Self::Diverged(_) | Self::Fork(_) | Self::Unseen { .. } => 5,
         }
     }
 }
@@ -131,7 +137,28 @@ fn check(file: &Path) -> Result<(), CapsuleFailure> {
     engine.define(&definitions::parse(&capsule.definitions)?)?;
     engine.read_stored(events)?;
     let digest = capsule.check(&mut engine)?;
+    check_place(&capsule, &mut engine)?;
     writeln!(out, "✓ reproduced at {} positions, hash {digest}", capsule.proof.len())?;
+    Ok(())
+}
+
+/// Compares the views that the sender had on the screen, in the what-if if there was one.
+fn check_place(capsule: &Capsule, engine: &mut Engine) -> Result<(), CapsuleFailure> {
+    let place = CapsuleTexts::of(capsule).place.unwrap_or_default();
+    let Some(seen) = SeenDigest::in_place(place) else { return Ok(()) };
+    let mut forks;
+    let shown = match place_field(place, "fork").map(str::parse) {
+        Some(Ok(number)) => {
+            forks = Forks::of_plans(engine, capsule.forks.clone())?;
+            &mut forks.get_mut(number).ok_or(ForkError::Unknown { number })?.engine
+        }
+        _ => engine,
+    };
+    shown.seek(Position::new(seen.position));
+    let found = shown.digest();
+    if found.to_string() != seen.digest {
+        return Err(CapsuleFailure::Unseen { seen, found });
+    }
     Ok(())
 }
 

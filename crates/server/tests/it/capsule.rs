@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};
 
-use everview_core::{Capsule, Engine, Epoch, NewEvent, Position};
+use everview_core::{Capsule, Edit, Engine, Epoch, ForkPlan, NewEvent, Position};
+use everview_protocol::session::CapsuleTexts;
 use everview_sync::definitions;
 
 const VIEWS: &str = "[views.kinds]\nkey = \"type\"\non.\"*\".add = { events = \"1\" }\n";
@@ -51,6 +52,21 @@ fn a_capsule_gives_the_same_views() {
     assert_eq!(code, Some(0));
     assert!(out.contains("orders.ndjson: 3 events"), "{out}");
     assert!(out.contains("✓ reproduced at 3 positions, hash "), "{out}");
+}
+
+#[test]
+fn a_what_if_is_reproduced_only_with_the_digest_that_its_sender_saw() {
+    let whole = capsule();
+    let head = whole.head();
+    let plan = ForkPlan { name: "w".into(), parent: None, head, edits: vec![Edit::drop(head)] };
+    // Without its last event, the log ends with the views that it has at #2.
+    for (seen, expected) in [(whole.proof[1].1, 0), (whole.proof[2].1, 5)] {
+        let place = format!("#/views/kinds?fork=1&seen=2:{seen}");
+        let breakpoints = CapsuleTexts { boards: "", place: Some(&place) }.to_entries();
+        let shared = Capsule { breakpoints, forks: vec![(1, plan.clone())], ..whole.clone() };
+        let (code, _, errors) = check("what-if", &shared.to_bytes());
+        assert_eq!(code, Some(expected), "{errors}");
+    }
 }
 
 #[test]
