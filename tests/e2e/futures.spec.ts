@@ -27,7 +27,7 @@ test("a future without an event is compared with the log", { tag: "@quick" }, as
   await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "9");
   const bar = page.getByRole("group", { name: "Another future" });
   await expect(bar).toContainText("without #1 OrderPlaced, branched from the log at #0");
-  await expect(page.locator("#time-said")).toContainText("Without #1, these views end with other rows: orders, revenue_by_region");
+  await expect(page.locator("#outcome")).toContainText("These views end with other rows: orders, revenue_by_region");
   await expect(summary(page)).toContainText(/from the log at #10 to w1 at #9: .*[1-9]/);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
 

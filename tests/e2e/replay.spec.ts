@@ -71,7 +71,7 @@ on.ItemAdded = { when = "data.quantity > 5", set = { sku = "data.sku" } }
     await expect(changes(page).locator("h2")).toContainText("changed nothing");
   }
   await changes(page).getByRole("button", { name: "Replay without it" }).click();
-  await expect(page.locator("#time-said")).toHaveText("Without #5, every view ends with the same rows.");
+  await expect(page.locator("#outcome")).toHaveText("Every view ends with the same rows.");
 });
 
 test("a live view opens where rows are changing", async ({ page }) => {
