@@ -34,6 +34,7 @@ use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::page_status::PageLinkBar;
 use crate::component::progress::Progress;
+use crate::component::workspaces::MisfitDialog;
 use crate::dom::{focus, on_window};
 use crate::model::route::Page;
 use crate::page::application::ApplicationPage;
@@ -117,6 +118,7 @@ pub(crate) fn App() -> impl IntoView {
             is_open=is_opener_open
             on_files=move |files| store.open_files(&files)
             on_sort=move |is_sorted| store.send(Request::SortFiles(is_sorted))
+            on_ask_mapping=move |asks| store.send(Request::AskMapping(asks))
             on_url=move |url: String| store.open_url(&url)
             on_connect=move |url: String| store.connect(&url)
             on_simulate=move |seed| store.simulate(seed)
@@ -130,6 +132,7 @@ pub(crate) fn App() -> impl IntoView {
             on_confirm=move |chosen| store.confirm_mapping(chosen)
             on_cancel=move |()| store.cancel_opening()
         />
+        <MisfitDialog />
         <FindDialog is_open=is_finder_open />
         <Help is_open=is_help_open />
         <When is_true=move || is_dropping.get()>

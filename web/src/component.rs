@@ -37,3 +37,4 @@ pub(crate) mod time_bar;
 pub(crate) mod track;
 pub(crate) mod what_if;
 pub(crate) mod why;
+pub(crate) mod workspaces;

@@ -36,12 +36,14 @@ mod share;
 mod status;
 mod storage;
 mod timeline;
+mod workspaces;
 
 use std::rc::Rc;
 
 use everview_protocol::session::{
-    ClusterState, ConflictsState, ConnectionState, MappingQuestion, Moment, OpeningState, Pace,
-    PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery, StudyState, Update,
+    ClusterState, ConflictsState, ConnectionState, MappingQuestion, MisfitQuestion, Moment,
+    OpeningState, Pace, PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery,
+    StudyState, Update,
 };
 use leptos::prelude::*;
 
@@ -87,6 +89,8 @@ pub(crate) struct Store {
     pub(crate) opening: RwSignal<Option<OpeningState>>,
     /// The file that waits for its mapping.
     pub(crate) mapping: RwSignal<Option<MappingQuestion>>,
+    /// The file that waits because its workspace does not fit.
+    pub(crate) misfit: RwSignal<Option<MisfitQuestion>>,
     /// The last problem, until the user dismisses it.
     pub(crate) notice: RwSignal<Option<String>>,
     /// The reason why the worker has ended, if it has.
@@ -227,6 +231,7 @@ impl Store {
             search: RwSignal::new(SearchState::default()),
             opening: RwSignal::new(None),
             mapping: RwSignal::new(None),
+            misfit: RwSignal::new(None),
             notice: RwSignal::new(None),
             crash: RwSignal::new(None),
             playhead: RwSignal::new(0),
@@ -251,6 +256,7 @@ impl Store {
         store.keep_login();
         store.keep_health();
         store.keep_boards();
+        store.keep_bookmarks();
         store.keep_list();
         store.keep_playing();
         store.keep_watching();
@@ -416,6 +422,7 @@ impl Store {
             Update::Cluster(cluster) => self.receive_cluster(*cluster),
             Update::Connection(connection) => self.receive_connection(*connection),
             Update::Opening(opening) => self.opening.set(opening),
+            Update::Misfit(question) => self.misfit.set(Some(question)),
             Update::Mapping(question) => self.mapping.set(Some(question)),
             Update::OpeningFailed { name, reason, is_shown: true } => {
                 let text =

@@ -21,6 +21,7 @@
 //! - An engine that exceeds its memory `budget` spills to a file, if the browser offers one.
 //!   `saved_session` encodes a session for the browser's storage.
 //! - `setup` encodes what a link needs beside its route, and `capsule` a place with its events.
+//! - A person's mappings, views, boards and bookmarks are a [`workspace`], which outlasts the events.
 
 mod budget;
 mod capsule;
@@ -39,6 +40,7 @@ mod study;
 #[cfg(test)]
 mod tests;
 mod unpack;
+mod workspace;
 
 use everview_protocol::inquiry::{chart, export, find, grid, list, moments, row, rows, saved};
 pub(crate) use shell::start;

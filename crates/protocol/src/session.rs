@@ -75,7 +75,10 @@ pub use row::{
 };
 pub use sla::{AlertState, SlaState};
 pub use state::{BuildingState, IntakeState, SessionState, Source, TypeCount};
-pub use storage::{Keeping, KeptSession, KeptSessions, MemoryState};
+pub use storage::{
+    Bookmark, CachedEvents, Keeping, ListedWorkspace, ListedWorkspaces, MemoryState, MisfitAnswer,
+    MisfitQuestion,
+};
 pub use study::{DesignState, DesignVerdict, StudyQuery, StudyRow, StudyState};
 pub use travel::{FindQuery, Found, Goal, Moment, OnsetQuery, Onsets, Pace};
 pub use view::{
@@ -132,8 +135,8 @@ pub enum Request {
         /// The session's name.
         name: String,
     },
-    /// Lists the sessions that the browser keeps.
-    Kept,
+    /// Lists the workspaces of this browser.
+    Workspaces,
     /// Makes a capsule of the open log.
     Capsule {
         /// The text of the route that is shown.
@@ -154,11 +157,24 @@ pub enum Request {
         /// The budget in bytes.
         bytes: u64,
     },
-    /// Deletes a session that the browser keeps. If it is open, it stays open.
+    /// Deletes the cached log of a server. Its workspace stays.
     Forget {
-        /// The session's name.
+        /// The server's URL.
         name: String,
     },
+    /// Deletes the workspace and the cached events of a source. If it is open, it stays open.
+    DeleteWorkspace(Source),
+    /// Opens the file that waits because its workspace does not fit.
+    AnswerMisfit(MisfitAnswer),
+    /// Sets a bookmark in the workspace, or renames the one at its position.
+    KeepBookmark(Bookmark),
+    /// Removes a bookmark from the workspace.
+    RemoveBookmark {
+        /// Its position.
+        position: u64,
+    },
+    /// Sets whether the next files ask for their mapping even if their workspace has one.
+    AskMapping(bool),
     /// Reads the file that waits for its mapping.
     ConfirmMapping(ChosenMapping),
     /// Returns the first events that the waiting file would have with a mapping.
@@ -284,8 +300,13 @@ pub enum Request {
     Rows(RowsQuery),
     /// Returns the boards of the open session.
     Boards,
-    /// Replaces the boards of the open session, which are JSON.
-    KeepBoards(String),
+    /// Changes the boards of the open session, which are JSON.
+    KeepBoards {
+        /// The boards that the page had; empty if there were none.
+        before: String,
+        /// The boards that it has now.
+        after: String,
+    },
     /// Returns the fields of the open events.
     Fields,
     /// Returns some rows of a view that differ between two positions.
@@ -439,8 +460,8 @@ pub enum Reply {
     Misspelt(Vec<String>),
     /// To [`Request::Noticed`].
     Noticed(Noticed),
-    /// To [`Request::Kept`].
-    Kept(KeptSessions),
+    /// To [`Request::Workspaces`].
+    Workspaces(ListedWorkspaces),
     /// To [`Request::Capsule`].
     Capsule(SharedCapsule),
     /// To [`Request::Memory`] and [`Request::Budget`].
@@ -486,6 +507,8 @@ pub enum Update {
     Opening(Option<OpeningState>),
     /// A question about the file that is being opened, which waits for the answer.
     Mapping(MappingQuestion),
+    /// A question about a file that was read, which waits for the answer.
+    Misfit(MisfitQuestion),
     /// The file could not be opened, or not be read to its end. The open log stays.
     OpeningFailed {
         /// The file's name.

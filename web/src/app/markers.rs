@@ -135,11 +135,7 @@ fn BookmarkRow(
         })
     };
     let rename = move |name: String| {
-        store.route.update(|route| {
-            if let Some(known) = route.bookmarks.iter_mut().find(|known| known.position == at) {
-                known.name = name;
-            }
-        });
+        store.keep_bookmark(Bookmark { position: at, name });
     };
     view! {
         <li class="marker-row">
@@ -157,7 +153,7 @@ fn BookmarkRow(
                 type="button"
                 class="icon"
                 aria-label=format!("Remove the bookmark at {}", position(at))
-                on:click=move |_| store.route.update(|route| route.toggle_bookmark(at))
+                on:click=move |_| store.remove_bookmark(at)
             >
                 {Icon::Close.draw()}
             </button>

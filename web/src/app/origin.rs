@@ -2,6 +2,7 @@
 
 use leptos::prelude::*;
 
+use crate::component::workspaces::RecentWorkspaces;
 use crate::model::route::{ClusterSection, Page, SourceLink};
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -86,6 +87,7 @@ pub(super) fn NothingOpen() -> impl IntoView {
                     {choose(store)}
                     {part(back)}
                 </div>
+                <RecentWorkspaces />
             </div>
         </When>
     }

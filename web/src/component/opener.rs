@@ -16,6 +16,9 @@ pub(crate) fn Opener(
     /// Called with true if files are to be sorted by time.
     #[prop(into)]
     on_sort: Callback<bool>,
+    /// Called with true if files are to ask for their mapping even if their workspace has one.
+    #[prop(into)]
+    on_ask_mapping: Callback<bool>,
     /// Called with the URL of a file.
     #[prop(into)]
     on_url: Callback<String>,
@@ -29,6 +32,11 @@ pub(crate) fn Opener(
     let url = RwSignal::new(String::new());
     let server = RwSignal::new("http://127.0.0.1:4300".to_owned());
     let seed = RwSignal::new("42".to_owned());
+    let asks_mapping = RwSignal::new(false);
+    let ask_mapping = move |asks| {
+        asks_mapping.set(asks);
+        on_ask_mapping.run(asks);
+    };
     let picked = move |input: HtmlInputElement| {
         if let Some(files) = input.files().filter(|files| 0 < files.length()) {
             is_open.set(false);
@@ -75,6 +83,14 @@ pub(crate) fn Opener(
                         />
                     </label>
                     <label class="row"><input type="checkbox" checked on:change:target=move |event| on_sort.run(event.target().checked()) />"Sort by time"</label>
+                    <label class="row">
+                        <input
+                            type="checkbox"
+                            prop:checked=asks_mapping
+                            on:change:target=move |event| ask_mapping(event.target().checked())
+                        />
+                        "Choose the fields again"
+                    </label>
                 </section>
                 <form on:submit=open_url>
                     <h3>"An address"</h3>

@@ -8,6 +8,7 @@ use everview_protocol::session::{Filter, Sort, Source};
 
 use super::axis::AxisKind;
 pub(crate) use board::{BoardChoice, MeasureChoice, RangeChoice};
+pub(crate) use everview_protocol::session::Bookmark;
 
 mod board;
 #[cfg(test)]
@@ -95,14 +96,6 @@ pub(crate) struct Breakpoint {
     pub(crate) view: String,
     /// An SQL expression over its columns.
     pub(crate) condition: String,
-}
-
-/// A bookmarked position.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Bookmark {
-    pub(crate) position: u64,
-    /// The name that the user gave it.
-    pub(crate) name: String,
 }
 
 /// The positions that the user marked.
@@ -291,12 +284,12 @@ impl SourceLink {
 }
 
 impl Route {
-    /// Sets a bookmark at a position, or removes the one that is there.
-    pub(crate) fn toggle_bookmark(&mut self, position: u64) {
-        match self.bookmarks.binary_search_by_key(&position, |known| known.position) {
-            Ok(at) => drop(self.bookmarks.remove(at)),
-            Err(at) => self.bookmarks.insert(at, Bookmark { position, name: String::new() }),
-        }
+    /// Replaces some bookmarks by others. Those at other positions stay, since a link has brought them.
+    pub(crate) fn show_bookmarks(&mut self, before: &[Bookmark], now: &[Bookmark]) {
+        let is_replaced = |at: u64| before.iter().chain(now).any(|known| known.position == at);
+        self.bookmarks.retain(|known| !is_replaced(known.position));
+        self.bookmarks.extend_from_slice(now);
+        self.bookmarks.sort_by_key(|known| known.position);
     }
 
     /// Returns the route of another page of the same session.

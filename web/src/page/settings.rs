@@ -1,16 +1,15 @@
-//! The sessions that the browser keeps, and the memory budget.
+//! The workspaces of this browser, and the memory budget.
 
 use std::time::Duration;
 
-use everview_protocol::session::{Keeping, KeptSession, KeptSessions, MemoryState, Reply, Request};
+use everview_protocol::session::{Keeping, MemoryState, Reply, Request};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::format::{bytes, counted, grouped, percent};
-use crate::model::route::{Route, SourceLink};
-use crate::reactive::{depend_on, part, react};
+use crate::component::workspaces::ManagedWorkspaces;
+use crate::model::format::{bytes, counted, percent};
+use crate::reactive::part;
 use crate::store::Store;
-use crate::zone::Zone;
 
 /// The time between two measurements of the memory.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
@@ -21,7 +20,7 @@ const MEGABYTE: u64 = 1_000_000;
 /// The maximum memory that a page can have.
 const MAX_MEGABYTES: u64 = 4_096;
 
-/// The kept sessions, and the state of the open one.
+/// The workspaces, and the state of the open one.
 #[component]
 pub(crate) fn SettingsPage() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -30,57 +29,19 @@ pub(crate) fn SettingsPage() -> impl IntoView {
             session.as_ref().map(|session| session.keeping.clone()).unwrap_or_default()
         })
     });
-    let kept = RwSignal::new(None::<Result<KeptSessions, String>>);
-    let refresh = move || {
-        store.ask(Request::Kept, move |reply| match reply {
-            Reply::Kept(sessions) => kept.set(Some(Ok(sessions))),
-            Reply::Impossible(reason) => kept.set(Some(Err(reason))),
-            _ => {}
-        });
-    };
-    react(move || {
-        depend_on(keeping);
-        refresh();
-    });
-    let forget = Callback::new(move |name: String| {
-        store.ask(Request::Forget { name }, move |reply| {
-            if let Reply::Impossible(reason) = reply {
-                store.notice.set(Some(format!("It could not be deleted: {reason}.")));
-            }
-            refresh();
-        });
-    });
-    let listed = move || {
-        match kept.get() {
-        None => view! { <p class="empty" role="status">"Looking…"</p> }.into_any(),
-        Some(Err(reason)) => view! {
-            <p class="empty" role="status">{format!("Nothing is kept: {reason}. Everything else works.")}</p>
-        }
-        .into_any(),
-        Some(Ok(sessions)) => list(&sessions, forget).into_any(),
-    }
-    };
     let open = move || {
-        match keeping.get() {
-        Keeping::Never => view! {
-            <p>"The open session is not kept. After a reload, the simulated cluster starts again from its seed, and a file from an address is loaded again."</p>
-        }
-        .into_any(),
-        keeping => {
-            view! { <p>"The open session: "{keeping_badge(&keeping)}</p> }.into_any()
-        }
-    }
+        keeping_badge(&keeping.get()).map(|badge| view! { <p>"The open workspace: "{badge}</p> })
     };
     view! {
         <div class="page settings">
             <h1>"Settings"</h1>
             <section>
-                <h2>"Kept sessions"</h2>
+                <h2>"Workspaces"</h2>
                 <p class="hint">
-                    "A file that was opened is kept by this browser with the definitions of its views, and is there again after a reload. The log of a server is kept too, so that a reload downloads only new events. Records that were refused are not kept, nor is anything sent anywhere."
+                    "Your mapping, views, boards and bookmarks for a source are its workspace. This browser keeps it until you delete it, and a newer file of the same name gets it. The events of files and servers are cached beside it. Nothing is sent anywhere."
                 </p>
                 {part(open)}
-                {part(listed)}
+                <ManagedWorkspaces />
             </section>
             <MemorySection />
         </div>
@@ -190,64 +151,6 @@ fn meter(state: &MemoryState) -> impl IntoView + use<> {
         {no_disk}
         {taken}
     }
-}
-
-fn list(kept: &KeptSessions, forget: Callback<String>) -> impl IntoView + use<> {
-    let taken = kept.sessions.iter().map(|session| session.bytes).sum();
-    let words = format!(
-        "{} of at most {}, {} of at most {}. Beyond that, the least recently used ones are deleted.",
-        counted(kept.sessions.len() as u64, "session"),
-        kept.most,
-        bytes(taken),
-        bytes(kept.most_bytes),
-    );
-    let zone = Zone::of_page();
-    let rows = kept.sessions.iter().map(|session| row(session, zone, forget)).collect_view();
-    let table = (!kept.sessions.is_empty()).then(|| {
-        view! {
-            <div class="table-scroll" tabindex="0" role="region" aria-label="Kept sessions">
-                <table class="table">
-                    <thead>
-                        <tr>
-                            <th scope="col">"session"</th>
-                            <th scope="col" class="number">"events"</th>
-                            <th scope="col" class="number">"size"</th>
-                            <th scope="col">"used"</th>
-                            <th scope="col"><span class="visually-hidden">"delete it"</span></th>
-                        </tr>
-                    </thead>
-                    <tbody>{rows}</tbody>
-                </table>
-            </div>
-        }
-    });
-    view! {
-        <p>{words}</p>
-        {table}
-    }
-}
-
-fn row(session: &KeptSession, zone: Zone, forget: Callback<String>) -> AnyView {
-    let KeptSession { name, events, bytes: size, used_ms } = session.clone();
-    let link = if name.contains("://") { SourceLink::Server } else { SourceLink::File };
-    let source = Some(link(name.clone()));
-    let href = Route { source, ..Route::default() }.to_string();
-    let label = format!("Delete {name}");
-    let deleted = name.clone();
-    view! {
-        <tr>
-            <th scope="row"><a href=href>{name}</a></th>
-            <td class="number">{grouped(events)}</td>
-            <td class="number">{bytes(size)}</td>
-            <td>{move || zone.moment(used_ms)}</td>
-            <td>
-                <button type="button" class="button" aria-label=label on:click=move |_| forget.run(deleted.clone())>
-                    "Delete"
-                </button>
-            </td>
-        </tr>
-    }
-    .into_any()
 }
 
 /// Shows if the open session will be there after a reload, or nothing if it is never kept.

@@ -75,8 +75,10 @@ impl Store {
     pub(super) fn keep_boards(self) {
         let Boards { all, saved, saving, source, .. } = self.boards();
         let open = Memo::new(move |_| {
-            // The same file may be opened again.
-            let generation = self.session.with(|open| open.as_ref().map(|open| open.generation));
+            // The same file may be opened again, and another tab may change its boards.
+            let generation = self
+                .session
+                .with(|open| open.as_ref().map(|open| (open.generation, open.boards_version)));
             Some((self.source()?, generation.filter(|_| !self.is_server())))
         });
         Effect::new(move |before: Option<Option<Source>>| {
@@ -97,7 +99,7 @@ impl Store {
         // For capsules.
         react(move || {
             if let Some(text) = saved.with(|it| (0 < it.version).then(|| json(&it.boards))) {
-                self.send(Request::KeepBoards(text));
+                self.send(Request::KeepBoards { before: String::new(), after: text });
             }
         });
         let is_shown = Memo::new(move |_| {
@@ -179,7 +181,9 @@ impl Store {
             return self.notice.set(Some(format!("The board stays as it was: {error}.")));
         }
         if !untrack(|| self.is_server()) {
-            self.send(Request::KeepBoards(json(&boards)));
+            let before = all.get_untracked().filter(|all| !all.is_empty());
+            let before = before.map(|all| json(&all)).unwrap_or_default();
+            self.send(Request::KeepBoards { before, after: json(&boards) });
             saving.set(SaveState::Done);
         } else if !matches!(saving.get_untracked(), SaveState::Busy | SaveState::Disputed(..)) {
             self.save_boards();

@@ -8,7 +8,7 @@ use crate::dom::focus_later;
 use crate::model::breakpoint::BreakpointScan;
 use crate::model::format::position;
 use crate::model::marker::{Marker, MarkerKind, beside, markers};
-use crate::model::route::{Breakpoint, Page};
+use crate::model::route::{Bookmark, Breakpoint, Page};
 use crate::reactive::react;
 
 /// Something at which playing can stop.
@@ -37,11 +37,16 @@ impl Store {
     /// Sets a bookmark at the playhead, or removes it from there.
     pub(crate) fn toggle_bookmark(self) {
         let at = self.playhead.get_untracked();
-        self.route.update(|route| route.toggle_bookmark(at));
         let is_set = self
             .route
             .with_untracked(|route| route.bookmarks.iter().any(|known| known.position == at));
-        let words = if is_set { "Bookmark set at" } else { "Bookmark removed from" };
+        let words = if is_set {
+            self.remove_bookmark(at);
+            "Bookmark removed from"
+        } else {
+            self.keep_bookmark(Bookmark { position: at, name: String::new() });
+            "Bookmark set at"
+        };
         self.say(format!("{words} {}.", position(at)));
     }
 

@@ -11,10 +11,15 @@ use crate::model::tour::EntryPoint;
 impl Store {
     /// Opens files of this computer as one log, in the order of their names.
     pub(crate) fn open_files(self, list: &web_sys::FileList) {
+        self.open_files_as(list, None);
+    }
+
+    /// Does the same. With a name, they get the workspace of that name instead of their own.
+    pub(crate) fn open_files_as(self, list: &web_sys::FileList, name: Option<String>) {
         let mut files: Vec<_> = (0..list.length()).filter_map(|index| list.get(index)).collect();
         files.sort_by_key(|file| files::sort_key(&file.name()));
         let Some(first) = files.first() else { return };
-        let name = files::log_name(&first.name(), files.len());
+        let name = name.unwrap_or_else(|| files::log_name(&first.name(), files.len()));
         // A link to a file that this browser lacks leads to its place once that file is opened.
         let file = Some(SourceLink::File(name.clone()));
         let awaited = self.sharing().missed.get_value().filter(|link| link.route.source == file);
@@ -90,6 +95,7 @@ impl Store {
     /// Cancels the file that is being opened.
     pub(crate) fn cancel_opening(self) {
         self.mapping.set(None);
+        self.misfit.set(None);
         self.send(Request::CancelOpening);
         self.stay();
     }
@@ -97,6 +103,7 @@ impl Store {
     pub(super) fn begin_opening(self) {
         self.notice.set(None);
         self.mapping.set(None);
+        self.misfit.set(None);
         self.origin().is_stranded.set(false);
         self.announce_place();
     }

@@ -6,6 +6,7 @@
 
 mod preview;
 mod question;
+mod remembered;
 mod series;
 
 use everview_core::{
@@ -18,6 +19,7 @@ use everview_sync::definitions;
 use super::proposal::proposal_for;
 use super::saved_session::ReadReport;
 use super::unpack::{UnpackError, Unpacker};
+use super::workspace::Workspace;
 use question::{is_cloud_events, question, refused_samples, unclear_time};
 use series::FileSeries;
 
@@ -77,15 +79,20 @@ pub(super) struct FileOpener {
     begun: f64,
     /// The state that lasts from file to file, if there are several.
     series: Option<FileSeries>,
+    /// The workspace of its name, once that is looked up.
+    workspace: Option<Workspace>,
+    /// True if the user wants to confirm the mapping even if the workspace has one that fits.
+    asks_mapping: bool,
     /// The views that come with the file. Without them, some are proposed.
     own_views: Option<OwnViews>,
 }
 
 /// The definitions and boards that come with a file.
 pub(super) struct OwnViews {
+    /// The definitions that the source gives. The engine may have those of the workspace.
     pub(super) definitions: String,
-    /// The boards as JSON; empty if there are none.
-    pub(super) boards: String,
+    /// The work that it opens with, which is merged into the stored workspace.
+    pub(super) workspace: Workspace,
 }
 
 struct ActiveRead {
@@ -201,6 +208,8 @@ impl FileOpener {
             is_shown: false,
             begun: now,
             series: None,
+            workspace: None,
+            asks_mapping: false,
             own_views: None,
         }
     }
@@ -262,12 +271,11 @@ impl FileOpener {
 
     fn opened(&self, mut engine: Engine, definitions: String) -> OpenedLog {
         engine.seek(engine.head());
-        let source = Source::File { name: self.log_name().into(), url: self.url.clone() };
         OpenedLog {
-            source,
+            source: self.source(),
             engine,
             definitions,
-            boards: self.own_views.as_ref().map(|it| it.boards.clone()).unwrap_or_default(),
+            workspace: self.used_workspace(),
             forks: Vec::new(),
             is_stored: false,
             report: ReadReport::default(),
@@ -369,12 +377,7 @@ impl FileOpener {
             self.wanted_bytes = TABLE_SAMPLE_BYTES;
             return Ok(OpeningStep::Again);
         }
-        let question = self.question();
-        self.confirmed = self.series.as_ref().and_then(|series| series.mapping_for(&question));
-        if self.confirmed.is_some() {
-            return self.begin();
-        }
-        Ok(OpeningStep::Asks(Box::new(question)))
+        self.recall_mapping()
     }
 
     fn question(&self) -> MappingQuestion {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fork_set::ForkSet;
 use super::opening::{LIMITS, OpenedLog};
+use super::workspace::Workspace;
 
 /// The maximum number of bytes of a description.
 const MAX_ABOUT_BYTES: u64 = 64 << 20;
@@ -25,6 +26,10 @@ const BOARDS: &str = "";
 
 /// The name of a [`ReadReport`] among the breakpoints of a description. Earlier releases ignore it.
 const READ_REPORT: &str = ".read";
+
+/// The name of an empty entry by which a description says that its workspace is stored apart.
+/// Without it, its definitions and boards are a person's work.
+const WORKSPACE_APART: &str = ".workspace";
 
 /// What was refused, dropped or guessed while a file was read. Its stored events do not show that.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +110,6 @@ impl SessionParts {
     pub(super) fn of(
         name: &str,
         definitions: &str,
-        boards: &str,
         report: &ReadReport,
         fork_set: &mut ForkSet,
         is_whole: bool,
@@ -116,20 +120,48 @@ impl SessionParts {
             name: name.into(),
             definitions: definitions.into(),
             proof: Capsule::proof(engine, 1),
-            breakpoints: entry_of(boards).into_iter().chain(report.to_entry()).collect(),
+            breakpoints: [(WORKSPACE_APART.into(), String::new())]
+                .into_iter()
+                .chain(report.to_entry())
+                .collect(),
             forks,
             ..Capsule::default()
         };
         let events = is_whole.then(|| engine.store(Position::START));
         Self { name: name.into(), about: capsule.to_bytes(), events, is_renewal: false }
     }
+}
 
-    /// Reads the name and the number of events from a description.
-    pub(super) fn title(about: &[u8]) -> Result<(String, u64), CapsuleError> {
+/// The facts that a description has about its events.
+pub(super) struct Description {
+    pub(super) source: Source,
+    /// The number of the events.
+    pub(super) events: u64,
+    /// The workspace, if an earlier release has stored it here.
+    pub(super) workspace: Option<Workspace>,
+}
+
+impl Description {
+    pub(super) fn from_bytes(about: &[u8]) -> Result<Self, CapsuleError> {
         let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES)?;
-        let events = capsule.head().get();
-        Ok((capsule.name, events))
+        let is_apart = capsule.breakpoints.iter().any(|(name, _)| name == WORKSPACE_APART);
+        Ok(Self {
+            events: capsule.head().get(),
+            workspace: (!is_apart && !is_log(&capsule.name)).then(|| workspace_in(&capsule)),
+            source: source_named(capsule.name),
+        })
     }
+}
+
+/// Returns the source whose events are cached under a name.
+pub(super) fn source_named(name: String) -> Source {
+    if is_log(&name) { Source::Server { url: name } } else { Source::File { name, url: None } }
+}
+
+fn workspace_in(capsule: &Capsule) -> Workspace {
+    let boards = capsule.breakpoints.iter().find(|(view, _)| view == BOARDS);
+    let boards = boards.map(|(_, boards)| boards.clone()).unwrap_or_default();
+    Workspace::of_file(capsule.definitions.clone(), boards)
 }
 
 /// Returns true for the name of a server's log, which is its URL. No file has such a name.
@@ -145,20 +177,32 @@ pub(super) fn log_in(about: &[u8], events: Vec<u8>, engine: &mut Engine) -> Opti
     Some(capsule.definitions)
 }
 
-/// Opens a kept session.
+/// Opens the cached events of a file with its workspace.
 ///
 /// # Errors
 ///
 /// Returns an error if a part is damaged, or if events are missing.
-pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<OpenedLog, ReopenError> {
+pub(super) fn reopen(
+    about: &[u8],
+    events: &[u8],
+    workspace: Option<Workspace>,
+) -> Result<OpenedLog, ReopenError> {
     let capsule = Capsule::from_bytes(about, MAX_ABOUT_BYTES)?;
-    let mut engine = replay(&capsule, events)?;
+    let workspace = workspace.or(Description::from_bytes(about)?.workspace).unwrap_or_default();
+    let mut engine = Engine::new(LIMITS);
+    // The session reports the views that cannot be defined.
+    if workspace.define(&mut engine, &mut Vec::new()) {
+        everview_heap::reserve_for_stored(events.len());
+        engine.read_stored(events)?;
+    } else {
+        engine = replay(&capsule, events)?;
+    }
     match capsule.check(&mut engine) {
-        // The views were just folded from the events. A release may have corrected their results.
+        // The views were just folded from the events. The person or a release may have changed them.
         Ok(_) | Err(Divergence::Views { .. }) => {}
         Err(error) => return Err(error.into()),
     }
-    Ok(opened(capsule, engine, true))
+    Ok(OpenedLog { workspace, ..opened(capsule, engine, true) })
 }
 
 /// Folds events into the views of a capsule.
@@ -174,9 +218,9 @@ pub(super) fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenE
 
 /// Returns the session of a capsule whose events an engine has.
 pub(super) fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
+    let workspace = workspace_in(&capsule);
     let Capsule { name, definitions, forks, breakpoints, .. } = capsule;
     let report = ReadReport::from_entries(&breakpoints).unwrap_or_default();
-    let boards = breakpoints.into_iter().find(|(view, _)| view == BOARDS).unwrap_or_default().1;
     let source = Source::File { name, url: None };
-    OpenedLog { source, engine, definitions, boards, forks, is_stored, report }
+    OpenedLog { source, engine, definitions, workspace, forks, is_stored, report }
 }

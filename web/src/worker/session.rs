@@ -23,6 +23,7 @@ mod replay;
 mod requests;
 mod sharing;
 mod simulated;
+mod workspace;
 
 use everview_core::{ColdStorage, Command, Position, Progress};
 use everview_protocol::inquiry::playhead::{playhead, types};
@@ -84,11 +85,13 @@ pub(super) struct Session {
     grid: Grid,
     diff: DiffCache,
     boards: boards::SessionBoards,
+    workspace: workspace::OpenWorkspace,
     /// The report of a file that was read before a reload. The engine does not know it.
     stored_report: ReadReport,
     budget: MemoryBudget,
     /// True if the page knows that spilled data cannot be read back.
     has_failed: bool,
+    /// The state of the cached events.
     keeping: Keeping,
     /// The part that the browser has yet to keep.
     unsaved: UnsavedPart,
@@ -105,7 +108,7 @@ pub(super) struct Session {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum UnsavedPart {
     Nothing,
-    /// The description of the events: definitions, forks and digests.
+    /// The description of the events, with their forks.
     About,
     /// The description and the events.
     Events,
@@ -134,6 +137,7 @@ impl Session {
             grid: Grid::default(),
             diff: DiffCache::default(),
             boards: boards::SessionBoards::default(),
+            workspace: workspace::OpenWorkspace::default(),
             stored_report: ReadReport::default(),
             budget: MemoryBudget::default(),
             has_failed: false,
@@ -153,11 +157,12 @@ impl Session {
         self.leave_node();
         self.sharing.note_opened();
         self.loading_page = None;
+        self.open_workspace(&opened.source, &opened.definitions, opened.workspace);
         self.source = opened.source;
         self.fork_set = ForkSet::new(opened.engine);
         self.fork_set.restore(opened.forks);
         self.definitions = opened.definitions;
-        self.boards.text = opened.boards;
+        self.boards.of_server.clear();
         self.stored_report = opened.report;
         self.building = None;
         self.previous = None;
@@ -172,11 +177,15 @@ impl Session {
         let is_kept = matches!(self.source, Source::File { url: None, .. });
         (self.keeping, self.unsaved) = match is_kept {
             false => (Keeping::Never, UnsavedPart::Nothing),
-            true if opened.is_stored => (Keeping::Kept, UnsavedPart::About),
+            true if opened.is_stored => (Keeping::Kept, UnsavedPart::Nothing),
             true => (Keeping::Writing, UnsavedPart::Events),
         };
         self.budget.begin(self.fork_set.root());
         self.keep_budget();
+        // The other sources have yet to set their mode.
+        if !self.source.goes_on() {
+            self.apply_workspace();
+        }
         self.outbox.push(WorkerMessage::Update(Update::Opening(None)));
     }
 
@@ -219,14 +228,7 @@ impl Session {
             return None;
         }
         let report = self.read_report();
-        Some(SessionParts::of(
-            name,
-            &self.definitions,
-            &self.boards.text,
-            &report,
-            &mut self.fork_set,
-            is_whole,
-        ))
+        Some(SessionParts::of(name, &self.workspace.given, &report, &mut self.fork_set, is_whole))
     }
 
     /// Records if the browser keeps a session, unless another is open by now.
@@ -263,6 +265,7 @@ impl Session {
     /// Builds views and their past, searches the list and runs the study until `is_due` returns true.
     /// Returns true if there is more to do.
     pub(super) fn work(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
+        self.apply_workspace();
         while self.is_building() && !is_due() {
             self.build();
         }
@@ -291,7 +294,9 @@ impl Session {
 
     /// Keeps the description of the events again after it has changed.
     fn keep_again(&mut self) {
-        if self.keeping == Keeping::Kept && self.unsaved == UnsavedPart::Nothing {
+        if matches!(self.keeping, Keeping::Kept | Keeping::Writing)
+            && self.unsaved == UnsavedPart::Nothing
+        {
             self.unsaved = UnsavedPart::About;
         }
     }
@@ -458,7 +463,9 @@ impl Session {
                 .filter(|_| remote.is_none())
                 .map(|Progress { done, total }| BuildingState { done, total }),
             can_go_back: self.previous.is_some() && remote.is_none(),
-            keeping: self.keeping.clone(),
+            keeping: self.overall_keeping(),
+            bookmarks: self.bookmarks(),
+            boards_version: self.workspace.boards_version,
             fork: self.fork_set.current(),
             forks: self.fork_set.states(),
         }

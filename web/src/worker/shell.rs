@@ -7,6 +7,7 @@
 //! another attempt begins or the user cancels, which makes the earlier attempt obsolete.
 
 mod cipher;
+mod database;
 mod inquiry;
 mod port;
 mod receive;
@@ -14,15 +15,17 @@ mod record_store;
 mod server;
 mod spill_file;
 mod stream;
+mod workspace_store;
+mod workspaces;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
-    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
+    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Source, Update, WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -34,11 +37,14 @@ use super::example::{EXAMPLE, example, example_views};
 use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
 use super::session::Session;
+use super::workspace::Workspace;
 use port::Port;
+use record_store::RecordStoreError;
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
 pub(super) use server::{connect, dispatch, note_page, restore, wake};
+pub(super) use workspaces::{answer_misfit, delete_workspace, forget, list_workspaces};
 
 /// The time after which longer work is interrupted for messages, in milliseconds.
 const SLICE: f64 = 20.0;
@@ -58,16 +64,23 @@ pub(super) struct Shell {
     posted: RefCell<VecDeque<File>>,
     /// True if files are sorted by time.
     pub(super) sorts_files: RefCell<bool>,
+    /// True if files ask for their mapping even if their workspace has one.
+    pub(super) asks_mapping: Cell<bool>,
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
     /// The file that is being read.
     arriving: RefCell<Option<OpenTask>>,
     /// The file that waits for its mapping.
     waiting: RefCell<Option<OpenTask>>,
+    /// The file that waits because its workspace does not fit.
+    unfitting: RefCell<Option<OpenedLog>>,
     /// The connections to the server that is followed, and to one that is being opened.
     connections: RefCell<Vec<Rc<Connection>>>,
     is_working: RefCell<bool>,
+    /// True while events are written to the cache.
     is_keeping: RefCell<bool>,
+    /// True while a workspace is written.
+    is_saving: RefCell<bool>,
     last_tick: RefCell<f64>,
 }
 
@@ -90,12 +103,15 @@ pub(crate) fn start() {
         session: RefCell::new(Session::new()),
         posted: RefCell::default(),
         sorts_files: RefCell::new(true),
+        asks_mapping: Cell::new(false),
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
         waiting: RefCell::new(None),
+        unfitting: RefCell::new(None),
         connections: RefCell::default(),
         is_working: RefCell::new(false),
         is_keeping: RefCell::new(false),
+        is_saving: RefCell::new(false),
         last_tick: RefCell::new(js_sys::Date::now()),
     });
     let receiver = Rc::clone(&shell);
@@ -159,6 +175,7 @@ fn end_of_slice() -> impl FnMut() -> bool {
 
 /// Does the session's longer work in time slices, so that messages are answered in between.
 fn work(shell: &Rc<Shell>) {
+    workspaces::save(shell);
     if shell.is_working.replace(true) {
         return;
     }
@@ -177,7 +194,7 @@ fn work(shell: &Rc<Shell>) {
     });
 }
 
-/// Keeps the open session in the browser until nothing of it is left to keep.
+/// Caches the open events in the browser until nothing of them is left to write.
 fn keep(shell: &Rc<Shell>) {
     if shell.is_keeping.replace(true) {
         return;
@@ -195,45 +212,13 @@ fn keep(shell: &Rc<Shell>) {
             let Some(parts) = parts else { break };
             let keeping = match record_store::keep(&parts).await {
                 Ok(()) => Keeping::Kept,
-                Err(record_store::RecordStoreError::Unknown) if parts.is_renewal => {
-                    Keeping::Deleted
-                }
+                Err(RecordStoreError::Unknown) if parts.is_renewal => Keeping::Deleted,
                 Err(error) => Keeping::Failed { reason: error.to_string() },
             };
             with(&shell, |session| session.note_keeping(&parts.name, keeping));
             flush(&shell);
         }
         shell.is_keeping.replace(false);
-    });
-}
-
-/// Replies with the sessions that the browser keeps.
-pub(super) fn send_saved_sessions(shell: &Rc<Shell>, id: u32) {
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        let kept = record_store::list().await;
-        let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
-        shell.port.send(WorkerMessage::Reply { id, reply });
-    });
-}
-
-/// Deletes a session that the browser keeps.
-pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        // A write that is under way would bring it back.
-        while *shell.is_keeping.borrow() {
-            TimeoutFuture::new(10).await;
-        }
-        let reply = match record_store::forget(&name).await {
-            Ok(()) => {
-                with(&shell, |session| session.note_keeping(&name, Keeping::Deleted));
-                flush(&shell);
-                Reply::Done
-            }
-            Err(error) => Reply::Impossible(error.to_string()),
-        };
-        shell.port.send(WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -247,9 +232,14 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
         shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
+        let workspace = workspaces::read(&saved_session::source_named(name.clone())).await;
         match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
-            Ok((about, events)) => match saved_session::reopen(&about, &events) {
+            Err(RecordStoreError::Unknown) if name == EXAMPLE => open_example(&shell),
+            Err(RecordStoreError::Unknown) if workspace.is_some() => {
+                fail(&shell, &name, &RecordStoreError::Evicted);
+            }
+            Ok((about, events)) => match saved_session::reopen(&about, &events, workspace) {
                 Ok(opened) => place(&shell, opened),
                 Err(error) => fail(&shell, &name, &error),
             },
@@ -280,7 +270,14 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         }
         let opened = capsule.and_then(|(capsule, events)| Ok(uncapsule(capsule, &events)?));
         match opened {
-            Ok((opened, opened_capsule)) => {
+            Ok((mut opened, opened_capsule)) => {
+                // The work on an earlier capsule of this name stays apart.
+                let Source::File { name, .. } = opened.source.clone() else { return };
+                let is_same = |stored: &Workspace| stored.has_same_work(&opened.workspace);
+                opened.source = workspaces::free_name(&name, &is_same).await;
+                if *shell.opening.borrow() != number {
+                    return;
+                }
                 place(&shell, opened);
                 shell.port.send(WorkerMessage::Update(Update::Capsule(opened_capsule)));
             }
@@ -318,6 +315,7 @@ fn place(shell: &Rc<Shell>, opened: OpenedLog) {
 /// Cancels the file that is being opened.
 pub(super) fn give_up(shell: &Shell) {
     *shell.opening.borrow_mut() += 1;
+    shell.unfitting.replace(None);
     // Cancelling ends the wait for more bytes.
     let given_up = [shell.waiting.take(), shell.arriving.take()];
     given_up.iter().flatten().for_each(|task| task.bytes.cancel());
@@ -434,6 +432,14 @@ pub(super) fn show_opening(shell: &Shell) {
 /// Reads a file to its end, or until the user has to confirm its mapping.
 async fn read(shell: Rc<Shell>, mut task: OpenTask) {
     *shell.arriving.borrow_mut() = Some(task.clone());
+    if !task.opening.borrow().has_workspace() {
+        let source = task.opening.borrow().source();
+        let workspace = workspaces::read(&source).await.unwrap_or_default();
+        task.opening.borrow_mut().use_workspace(workspace);
+        if shell.asks_mapping.get() {
+            task.opening.borrow_mut().ask_for_mapping();
+        }
+    }
     let mut slice = js_sys::Date::now();
     loop {
         if SLICE <= js_sys::Date::now() - slice {
@@ -498,20 +504,31 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
         with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
         end_arriving(shell);
         shell.port.send(WorkerMessage::Update(Update::Opening(None)));
+        settle_file(shell);
     } else {
         end_arriving(shell);
         let opened = opening.borrow_mut().finish();
         match opened {
-            Ok(opened) => with(shell, |session| session.open(opened)),
+            Ok(opened) => workspaces::show_if_fitting(shell, opened, name),
             Err(error) => return fail(shell, &name, &error),
         }
     }
     if let Some(losses) = opening.borrow().losses() {
         shell.port.send(WorkerMessage::Update(Update::Notice(losses)));
     }
+}
+
+fn show_file(shell: &Rc<Shell>, opened: OpenedLog) {
+    with(shell, |session| session.open(opened));
+    settle_file(shell);
+}
+
+/// Sorts the open file, which was read to its end, and finds its bookmarks.
+fn settle_file(shell: &Rc<Shell>) {
     if *shell.sorts_files.borrow() {
         with(shell, Session::sort_file);
     }
+    with(shell, Session::note_file_events);
     flush(shell);
     work(shell);
 }

@@ -6,7 +6,7 @@ use core::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ForkState, Keeping, ViewSummary};
+use super::{Bookmark, ForkState, Keeping, ViewSummary};
 
 /// The source of the open events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,6 +121,10 @@ pub struct SessionState {
     pub can_go_back: bool,
     /// Whether the browser keeps the session.
     pub keeping: Keeping,
+    /// The bookmarks of the workspace, in order.
+    pub bookmarks: Vec<Bookmark>,
+    /// A number that grows whenever the workspace has other boards than the page has sent.
+    pub boards_version: u32,
     /// The fork that is shown; none for the log itself.
     pub fork: Option<u64>,
     /// The forks, each after the one from which it was made.

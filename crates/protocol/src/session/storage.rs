@@ -1,20 +1,21 @@
-//! Sessions and memory in the browser.
+//! Workspaces, cached events and memory in the browser.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// Whether the open session will be there again.
+use super::Source;
+
+/// Whether the open workspace, and the events of a file, will be there again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Keeping {
-    /// It is never stored: the simulated cluster begins anew from its seed, and a file at a URL is
-    /// fetched again.
+    /// Nothing is stored: there is no work yet, and the events come from elsewhere.
     #[default]
     Never,
     /// It is being written.
     Writing,
-    /// Its events and definitions are stored.
+    /// It is stored.
     Kept,
     /// The user deleted it.
     Deleted,
@@ -25,28 +26,66 @@ pub enum Keeping {
     },
 }
 
-/// A stored session.
+/// A bookmarked position.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptSession {
-    /// Its name.
+pub struct Bookmark {
+    /// The position.
+    pub position: u64,
+    /// The name that the user gave it.
     pub name: String,
-    /// The number of its events.
-    pub events: u64,
-    /// Its size in bytes.
-    pub bytes: u64,
-    /// The time when it was last opened or changed, in milliseconds since 1970.
+}
+
+/// A source of which the browser has work or events.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedWorkspace {
+    /// The source.
+    pub source: Source,
+    /// The work in words, such as `4 views, 1 board`; empty if there is none.
+    pub work: String,
+    /// Its events, if they are cached.
+    pub cached: Option<CachedEvents>,
+    /// True if only the user's file has its events.
+    pub needs_file: bool,
+    /// The time of its last use, in milliseconds since 1970.
     pub used_ms: i64,
 }
 
-/// The stored sessions, and their limits.
+/// The events of a source in the browser's cache.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CachedEvents {
+    /// Their number.
+    pub events: u64,
+    /// Their size in bytes.
+    pub bytes: u64,
+}
+
+/// The workspaces, and the limits of the cache.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptSessions {
-    /// The sessions, the last used one first.
-    pub sessions: Vec<KeptSession>,
-    /// The maximum number of sessions that are stored.
-    pub most: u32,
-    /// The maximum number of bytes that they may take together.
-    pub most_bytes: u64,
+pub struct ListedWorkspaces {
+    /// The workspaces, the last used one first.
+    pub workspaces: Vec<ListedWorkspace>,
+    /// The maximum number of sources whose events are cached.
+    pub max_cached: u32,
+    /// The maximum number of bytes that these may take together.
+    pub max_cached_bytes: u64,
+}
+
+/// A question to the user about a file whose events do not fit the workspace of its name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MisfitQuestion {
+    /// The file's name.
+    pub name: String,
+    /// The views that do not fit, each with the reason.
+    pub problems: Vec<String>,
+}
+
+/// The user's answer to a [`MisfitQuestion`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MisfitAnswer {
+    /// The file gets the workspace, and replaces its cached events.
+    SameWorkspace,
+    /// The file gets a workspace of its own, under another name.
+    NewWorkspace,
 }
 
 /// The memory of the engine, in bytes.

@@ -138,11 +138,10 @@ fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
 }
 
 #[test]
-fn a_bookmark_is_set_in_order_and_removed_by_the_second_press() {
-    let mut route = Route::default();
-    for position in [9, 3, 5, 9] {
-        route.toggle_bookmark(position);
-    }
+fn the_bookmarks_of_a_workspace_replace_its_earlier_ones_and_not_those_of_a_link() {
+    let at = |position| super::Bookmark { position, name: String::new() };
+    let mut route = Route { bookmarks: vec![at(5), at(9)], ..Route::default() };
+    route.show_bookmarks(&[at(9)], &[at(3)]);
     let positions: Vec<u64> = route.bookmarks.iter().map(|known| known.position).collect();
     assert_eq!(positions, [3, 5]);
 }

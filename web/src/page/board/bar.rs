@@ -53,9 +53,11 @@ impl BoardState {
                     true,
                 )
             }
-            (_, Keeping::Kept) => {
-                ("Saved with the file", "In this browser, and in the file’s capsule.".into(), true)
-            }
+            (_, Keeping::Kept) => (
+                "Saved in the workspace",
+                "In this browser. A capsule takes it along.".into(),
+                true,
+            ),
             (_, Keeping::Writing) => ("Saving…", none, false),
             _ => ("Only in this tab", "A capsule takes it along.".into(), false),
         }

@@ -4,6 +4,7 @@ use everview_protocol::session::{Leadership, Request};
 use leptos::prelude::*;
 use web_sys::HtmlInputElement;
 
+use crate::component::workspaces::RecentWorkspaces;
 use crate::model::route::{ClusterSection, Page};
 use crate::model::tour::EntryPoint;
 use crate::reactive::part;
@@ -18,6 +19,7 @@ pub(super) fn EntryPoints() -> impl IntoView {
                 "Everview turns a list of events into tables that you can rewind. It all happens in this browser tab: your files stay with you."
             </p>
         </div>
+        <RecentWorkspaces />
         <div class="doors">
             <OpenDoor />
             <LeaderDoor />

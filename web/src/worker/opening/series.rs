@@ -5,10 +5,8 @@
 //! foreign kind is left out, which the user is told at the end.
 
 use everview_core::{Mapping, TimeFormat};
-use everview_protocol::session::MappingQuestion;
 
 use super::{ActiveRead, FileOpener, OpeningError, OpeningStep, define};
-use crate::model::files::time_columns;
 use crate::model::format::counted;
 use crate::worker::proposal::proposal_for;
 
@@ -26,7 +24,7 @@ pub(super) struct FileSeries {
     name: String,
     /// The events of the earlier files, while no file is read into them.
     pub(super) earlier: Option<ActiveRead>,
-    confirmed: Vec<(Mapping, Option<TimeFormat>)>,
+    pub(super) confirmed: Vec<(Mapping, Option<TimeFormat>)>,
     /// The number of refused records in the earlier files.
     refused: u64,
     /// What is missing from the log, for each file of which something is.
@@ -34,21 +32,6 @@ pub(super) struct FileSeries {
 }
 
 impl FileSeries {
-    /// Returns the latest confirmed mapping whose fields a file has.
-    pub(super) fn mapping_for(
-        &self,
-        file: &MappingQuestion,
-    ) -> Option<(Mapping, Option<TimeFormat>)> {
-        let fits = |mapping: &Mapping| {
-            let Mapping { id, source, event_type, subject, time, sequence, data } = mapping;
-            let has_both = matches!(time_columns(mapping, &file.fields), (Some(_), Some(_)));
-            let time = if has_both { &None } else { time };
-            let named = [id, source, event_type, subject, time, sequence, data];
-            named.into_iter().flatten().all(|field| file.fields.contains(field))
-        };
-        self.confirmed.iter().rfind(|(mapping, _)| fits(mapping)).cloned()
-    }
-
     /// Returns the events of all files, with views that suit them all.
     pub(super) fn finish(&mut self) -> Result<ActiveRead, OpeningError> {
         let mut all = self.earlier.take().ok_or_else(|| OpeningError::AllLeftOut(self.told()))?;
@@ -83,7 +66,13 @@ impl FileOpener {
     pub(in crate::worker) fn next_file(&mut self, name: String) {
         self.end_file();
         let series = self.series.take();
-        *self = Self { bytes: self.bytes, series, ..Self::new(name, None, self.total, self.begun) };
+        *self = Self {
+            workspace: self.workspace.take(),
+            asks_mapping: self.asks_mapping,
+            bytes: self.bytes,
+            series,
+            ..Self::new(name, None, self.total, self.begun)
+        };
     }
 
     /// Returns sentences about the files that were left out, or of which records were refused.

@@ -49,6 +49,7 @@ impl Session {
     pub(in crate::worker) fn finish_arriving(&mut self, opening: &mut FileOpener) {
         opening.finish_into(self.fork_set.root_mut());
         self.end_arriving();
+        self.report_misfits();
     }
 
     /// Records that nothing more is read, so that the browser may keep the session.

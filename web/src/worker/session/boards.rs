@@ -8,8 +8,8 @@ use super::Session;
 /// The state of the session for boards.
 #[derive(Debug, Default)]
 pub(super) struct SessionBoards {
-    /// The boards as JSON, which only the page reads; empty if there are none.
-    pub(super) text: String,
+    /// The JSON of a server's boards, for capsules. The server stores them, so no workspace does.
+    pub(super) of_server: String,
     reader: TileReader,
 }
 
@@ -26,13 +26,16 @@ impl Session {
         self.boards.reader.answer(self.fork_set.engine_mut(), question, is_due)
     }
 
-    /// Keeps the boards, also if the events are being written right now.
-    pub(super) fn keep_boards(&mut self, text: String) -> Reply {
-        use everview_protocol::session::Keeping::{Kept, Writing};
-        self.boards.text = text;
-        if matches!(self.keeping, Kept | Writing) && self.unsaved == super::UnsavedPart::Nothing {
-            self.keeping = Writing;
-            self.unsaved = super::UnsavedPart::About;
+    /// Returns the boards as JSON; empty if there are none.
+    pub(super) fn boards_text(&self) -> &str {
+        if self.mode.server().is_some() { &self.boards.of_server } else { &self.workspace().boards }
+    }
+
+    pub(super) fn keep_boards(&mut self, before: &str, after: String) -> Reply {
+        if self.mode.server().is_some() {
+            self.boards.of_server = after;
+        } else {
+            self.change_boards(before, &after);
         }
         Reply::Done
     }

@@ -93,7 +93,7 @@ impl Session {
 
     fn show_built(&mut self, text: String) {
         self.previous = Some(std::mem::replace(&mut self.definitions, text));
-        self.keep_again();
+        self.note_built_definitions();
         // A fork that is made again begins at the playhead of the log itself.
         let position = self.fork_set.engine().position();
         self.fork_set.make_again();

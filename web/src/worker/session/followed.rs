@@ -26,6 +26,7 @@ use super::remote::RemoteLog;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use crate::worker::saved_session::ReadReport;
+use crate::worker::workspace::Workspace;
 use copy::LogCopy;
 
 /// The shortest interruption that is reported, in milliseconds.
@@ -113,7 +114,7 @@ impl Session {
             source,
             engine,
             definitions: definitions.clone(),
-            boards: String::new(),
+            workspace: Workspace::default(),
             forks: Vec::new(),
             is_stored: false,
             report: ReadReport::default(),
@@ -244,6 +245,7 @@ impl Session {
         if let Ok(definitions) = definitions::parse(&text) {
             self.fork_set.root_mut().expect_server_views(&definitions);
         }
+        self.note_given_definitions(&text);
         self.define(text);
     }
 

@@ -71,6 +71,7 @@ impl Session {
             self.keeping = Keeping::Writing;
             self.unsaved = UnsavedPart::Events;
         }
+        self.note_file_events();
         Reply::Done
     }
 }

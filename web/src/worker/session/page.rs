@@ -23,6 +23,7 @@ use crate::model::json_tree::indented;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use crate::worker::saved_session::ReadReport;
+use crate::worker::workspace::Workspace;
 use recording::Recording;
 use shared_playhead::SharedPlayhead;
 
@@ -263,13 +264,12 @@ impl Session {
             copy.playhead = earlier.playhead.restarted();
         }
         let list = std::mem::take(&mut self.list);
-        let boards = if is_same { std::mem::take(&mut self.boards.text) } else { String::new() };
         let forks = Vec::new();
         self.open(OpenedLog {
             source,
             engine,
             definitions,
-            boards,
+            workspace: Workspace::default(),
             forks,
             is_stored: false,
             report: ReadReport::default(),

@@ -23,8 +23,9 @@ use crate::worker::moments::moments;
 use crate::worker::row::why;
 use crate::worker::saved;
 use crate::worker::shell::{
-    Shell, confirm, connect, forget, give_up, note_page, open_capsule, open_example, open_file,
-    open_url, preview, reopen, send_saved_sessions, show_opening, wake,
+    Shell, answer_misfit, confirm, connect, delete_workspace, forget, give_up, list_workspaces,
+    note_page, open_capsule, open_example, open_file, open_url, preview, reopen, show_opening,
+    wake,
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
@@ -35,6 +36,7 @@ impl Session {
     /// that need the browser's files or the network.
     pub(in crate::worker) fn handle(&mut self, id: u32, request: Request) {
         let Some(request) = self.handle_remotely(id, request) else { return };
+        self.note_use(&request);
         let log = self.fork_set.engine().log();
         let reply = match request {
             Request::Simulate { seed } => self.simulate(seed),
@@ -57,8 +59,15 @@ impl Session {
             }
             Request::ShowOpening => self.begin(|shell| show_opening(shell)),
             Request::CancelOpening => self.begin(|shell| give_up(shell)),
-            Request::Kept => return self.leave(move |shell| send_saved_sessions(shell, id)),
+            Request::AskMapping(asks) => self.begin(move |shell| shell.asks_mapping.set(asks)),
+            Request::AnswerMisfit(answer) => self.begin(move |shell| answer_misfit(shell, answer)),
+            Request::Workspaces => return self.leave(move |shell| list_workspaces(shell, id)),
             Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
+            Request::DeleteWorkspace(source) => {
+                return self.leave(move |shell| delete_workspace(shell, id, source));
+            }
+            Request::KeepBookmark(bookmark) => self.keep_bookmark(bookmark),
+            Request::RemoveBookmark { position } => self.remove_bookmark(position),
             Request::Dispatch { key, stream, command_type, data } => {
                 // The simulation has no headers, and refuses the same keys as a server's client.
                 if let Err(error) = check_key(&key) {
@@ -102,8 +111,8 @@ impl Session {
             Request::View(query) => Reply::View(self.view(&query)),
             Request::Chart(query) => Reply::Chart(chart(self.fork_set.engine(), &query)),
             Request::Rows(query) => Reply::Rows(saved::file(self.fork_set.engine_mut(), &query)),
-            Request::Boards => Reply::Boards(self.boards.text.clone()),
-            Request::KeepBoards(text) => self.keep_boards(text),
+            Request::Boards => Reply::Boards(self.boards_text().to_owned()),
+            Request::KeepBoards { before, after } => self.keep_boards(&before, after),
             Request::Fields => Reply::Fields(fields(log)),
             Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.fork_set, &query)),
             Request::Differing => Reply::Differing(self.diff.differing(&mut self.fork_set)),

@@ -106,7 +106,7 @@ impl Session {
             keeps_order: is_file && self.fork_set.root().log().disorder().is_some(),
             // The views that are proposed for a file depend on the release, so they travel too.
             definitions: is_file.then(|| self.definitions.clone()),
-            boards: if is_server { String::new() } else { self.boards.text.clone() },
+            boards: if is_server { String::new() } else { self.boards_text().to_owned() },
             forks: self.fork_set.lineage(),
         }
     }
@@ -216,7 +216,7 @@ impl Session {
         let content = CapsuleContent {
             source: &self.source,
             definitions: &self.definitions,
-            boards: &self.boards.text,
+            boards: self.boards_text(),
             place: Place { seen: Some(SeenDigest::of(&state)), ..route.into() },
         };
         let capsule = make_capsule(&content, &mut self.fork_set);

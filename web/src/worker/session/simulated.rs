@@ -14,6 +14,7 @@ use crate::worker::opening::OpenedLog;
 use crate::worker::saved_session::ReadReport;
 use crate::worker::shell;
 use crate::worker::study::StudyRun;
+use crate::worker::workspace::Workspace;
 
 /// The views over the rows of regions with a log each. They read the merged log.
 const REGIONS: &str = r#"# Rows as the merged log has them. Every region comes to the same, once it knows the same changes.
@@ -98,7 +99,7 @@ impl Session {
             source,
             engine,
             definitions,
-            boards: String::new(),
+            workspace: Workspace::default(),
             forks: Vec::new(),
             is_stored: false,
             report: ReadReport::default(),

@@ -1,15 +1,13 @@
-//! Encrypts kept sessions with AES-256-GCM, by the browser's own cryptography.
+//! Encrypts workspaces and cached events with AES-256-GCM, by the browser's own cryptography.
 //!
 //! The key is in `IndexedDB`, apart from the files. Scripts can use it, but not read it.
 
-use js_sys::{Array, Promise, Uint8Array};
+use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
-use web_sys::{
-    AesGcmParams, AesKeyGenParams, Crypto, CryptoKey, IdbDatabase, IdbObjectStore, IdbRequest,
-    IdbTransactionMode, WorkerGlobalScope,
-};
+use web_sys::{AesGcmParams, AesKeyGenParams, Crypto, CryptoKey, IdbObjectStore};
 
+use super::database::{Database, scope};
 use super::record_store::RecordStoreError;
 
 /// The beginning of an encrypted file, with the version of its format. The nonce follows.
@@ -29,17 +27,7 @@ pub(super) struct Cipher(CryptoKey);
 impl Cipher {
     /// Returns the key, which is made when it is first needed.
     pub(super) async fn open() -> Result<Self, RecordStoreError> {
-        let request = scope().indexed_db()?.ok_or(RecordStoreError::Missing)?.open(DATABASE)?;
-        let new = request.clone();
-        let create = Closure::<dyn Fn()>::new(move || {
-            // Without the store, the first transaction reports the error.
-            let _ = new.result().and_then(|new| IdbDatabase::from(new).create_object_store(STORE));
-        });
-        request.set_onupgradeneeded(Some(create.as_ref().unchecked_ref()));
-        let database = IdbDatabase::from(result(&request).await?);
-        let key = key_in(&database).await;
-        database.close();
-        Ok(Self(key?.into()))
+        Ok(Self(key_in(&Database::open(DATABASE, STORE).await?).await?.into()))
     }
 
     /// Returns the file for a content.
@@ -79,9 +67,9 @@ pub(super) fn random<const N: usize>() -> Result<[u8; N], JsValue> {
     Ok(bytes)
 }
 
-async fn key_in(database: &IdbDatabase) -> Result<JsValue, JsValue> {
+async fn key_in(database: &Database) -> Result<JsValue, JsValue> {
     let read = |store: &IdbObjectStore| store.get(&NAME.into());
-    let known = transact(database, read).await?;
+    let known = database.transact(&read).await?;
     if !known.is_undefined() {
         return Ok(known);
     }
@@ -90,31 +78,9 @@ async fn key_in(database: &IdbDatabase) -> Result<JsValue, JsValue> {
     let new =
         JsFuture::from(crypto()?.subtle().generate_key_with_object(&kind, false, &uses)?).await?;
     // Adding fails if there is a key, so windows that start together end with the same one.
-    let added = transact(database, |store| store.add_with_key(&new, &NAME.into())).await;
-    let key = transact(database, read).await?;
+    let added = database.transact(&|store| store.add_with_key(&new, &NAME.into())).await;
+    let key = database.transact(&read).await?;
     if key.is_undefined() { Err(added.err().unwrap_or(key)) } else { Ok(key) }
-}
-
-/// Makes one request, and commits at once. Otherwise a window that freezes before its result would block all others.
-async fn transact(
-    database: &IdbDatabase,
-    make: impl FnOnce(&IdbObjectStore) -> Result<IdbRequest, JsValue>,
-) -> Result<JsValue, JsValue> {
-    let transaction =
-        database.transaction_with_str_and_mode(STORE, IdbTransactionMode::Readwrite)?;
-    let request = make(&transaction.object_store(STORE)?)?;
-    #[expect(deprecated, reason = "only web-sys says so: `commit` is part of IndexedDB 3")]
-    transaction.commit()?;
-    result(&request).await
-}
-
-async fn result(request: &IdbRequest) -> Result<JsValue, JsValue> {
-    let ended = Promise::new(&mut |end, _| {
-        request.set_onsuccess(Some(&end));
-        request.set_onerror(Some(&end));
-    });
-    JsFuture::from(ended).await?;
-    request.error()?.map_or_else(|| request.result(), |error| Err(error.into()))
 }
 
 fn with(nonce: &[u8]) -> AesGcmParams {
@@ -123,8 +89,4 @@ fn with(nonce: &[u8]) -> AesGcmParams {
 
 fn crypto() -> Result<Crypto, JsValue> {
     scope().crypto()
-}
-
-fn scope() -> WorkerGlobalScope {
-    js_sys::global().unchecked_into()
 }

@@ -1,10 +1,10 @@
-//! The browser's private files, in which sessions are kept.
+//! The browser's private files, in which events are cached.
 //!
 //! The folder of a session is named after the digest of the session's name, so any name is allowed.
 //! The description of the events is written last, so a folder without it was never finished.
 
 use everview_core::{CapsuleError, Digest};
-use everview_protocol::session::{KeptSession, KeptSessions};
+use everview_protocol::session::{CachedEvents, ListedWorkspace, Source};
 use js_sys::{Reflect, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
@@ -15,8 +15,13 @@ use web_sys::{
 };
 
 use super::cipher::Cipher;
+use super::database::exclusively;
 use super::stream::message;
-use crate::worker::saved_session::{MAX_KEPT, SessionParts, TooLarge, is_log};
+use super::workspace_store::WorkspaceStore;
+use crate::worker::saved_session::{
+    Description, MAX_KEPT, SessionParts, TooLarge, is_log, source_named,
+};
+use crate::worker::workspace::{Workspace, WorkspaceChange, WorkspaceError, WorkspaceRecord};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";
@@ -27,8 +32,11 @@ const ABOUT: &str = "about";
 /// The file with a session's events.
 const EVENTS: &str = "events";
 
-/// The maximum number of sessions that are kept.
-const MAX_SESSIONS: u32 = 10;
+/// The lock under which a tab reads or changes the events.
+const LOCK: &str = "everview-events";
+
+/// The maximum number of sources whose events are cached.
+pub(super) const MAX_CACHED: u32 = 10;
 
 /// The folder in which sessions are kept.
 struct RecordStore {
@@ -45,6 +53,12 @@ pub(super) enum RecordStoreError {
     /// There is no session of that name.
     #[error("this browser keeps no session of that name: open the file again")]
     Unknown,
+    /// Only the workspace of that name is there.
+    #[error("this browser has its workspace, but not its events: open the file again")]
+    Evicted,
+    /// A workspace cannot be read.
+    #[error(transparent)]
+    Workspace(#[from] WorkspaceError),
     /// The session is too large.
     #[error(transparent)]
     TooLarge(#[from] TooLarge),
@@ -72,15 +86,29 @@ impl From<JsValue> for RecordStoreError {
     }
 }
 
-/// Returns the kept sessions.
-pub(super) async fn list() -> Result<KeptSessions, RecordStoreError> {
-    RecordStore::open().await?.list().await
+/// Returns the sources whose events are cached, each with the time of use that its workspace has.
+pub(super) async fn list(
+    records: &[WorkspaceRecord],
+) -> Result<Vec<ListedWorkspace>, RecordStoreError> {
+    match RecordStore::open().await {
+        Err(RecordStoreError::Missing) => Ok(Vec::new()),
+        store => store?.list(records).await,
+    }
 }
 
-/// Keeps a session, which replaces one of the same name. If there are too many, the least recently
-/// used are deleted.
+/// Copies the workspaces that earlier releases have stored among the events. Each is merged once,
+/// and again if such a release has written it since.
+pub(super) async fn migrate(workspaces: &WorkspaceStore) -> Result<(), RecordStoreError> {
+    match RecordStore::open().await {
+        Err(RecordStoreError::Missing) => Ok(()),
+        store => store?.migrate(workspaces).await,
+    }
+}
+
+/// Caches events, which replace those of the same name. If there are too many, the least recently
+/// used are removed.
 pub(super) async fn keep(parts: &SessionParts) -> Result<(), RecordStoreError> {
-    RecordStore::open().await?.keep(parts).await
+    exclusively(LOCK, async { RecordStore::open().await?.keep(parts).await }).await
 }
 
 /// Returns the description of a session's events, and the events.
@@ -91,12 +119,12 @@ pub(super) async fn read(name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreEr
 
 /// Does the same for the log of a server.
 pub(super) async fn read_log(name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreError> {
-    RecordStore::open().await?.read(name).await
+    exclusively(LOCK, async { RecordStore::open().await?.read(name).await }).await
 }
 
-/// Deletes a session.
+/// Deletes cached events.
 pub(super) async fn forget(name: &str) -> Result<(), RecordStoreError> {
-    RecordStore::open().await?.remove(&folder_name(name)).await
+    exclusively(LOCK, async { RecordStore::open().await?.remove(&folder_name(name)).await }).await
 }
 
 impl RecordStore {
@@ -107,41 +135,75 @@ impl RecordStore {
         })
     }
 
-    async fn list(&self) -> Result<KeptSessions, RecordStoreError> {
-        let mut sessions = Vec::new();
+    async fn list(
+        &self,
+        records: &[WorkspaceRecord],
+    ) -> Result<Vec<ListedWorkspace>, RecordStoreError> {
+        let mut all = Vec::new();
         for name in names(&self.folder).await? {
             // A session that another window is writing or deleting is left out.
-            if let Ok(session) = self.session(&name).await {
-                sessions.push(session);
+            if let Ok(mut cached) = self.session(&name).await {
+                if let Some(record) = records.iter().find(|record| record.source == cached.source) {
+                    cached.used_ms = cached.used_ms.max(record.used_ms);
+                }
+                all.push(cached);
             }
         }
-        sessions.sort_by_key(|session| std::cmp::Reverse(session.used_ms));
-        Ok(KeptSessions { sessions, most: MAX_SESSIONS, most_bytes: MAX_KEPT })
+        Ok(all)
     }
 
-    async fn session(&self, folder_name: &str) -> Result<KeptSession, RecordStoreError> {
+    async fn session(&self, folder_name: &str) -> Result<ListedWorkspace, RecordStoreError> {
         let folder = folder(&self.folder, folder_name, false).await?;
         let about = open(&folder, ABOUT).await?;
-        let events = open(&folder, EVENTS).await?;
-        let (name, count) = SessionParts::title(&self.cipher.decrypt(bytes(&about).await?).await?)?;
-        Ok(KeptSession {
-            name,
-            events: count,
-            bytes: whole(about.size()) + whole(events.size()),
+        let size = whole(about.size()) + whole(open(&folder, EVENTS).await?.size());
+        let Description { source, events, .. } = self.describe(&about).await?;
+        Ok(ListedWorkspace {
+            source,
+            work: String::new(),
+            cached: Some(CachedEvents { events, bytes: size }),
+            needs_file: false,
             used_ms: whole(about.last_modified()).cast_signed(),
         })
     }
 
+    async fn describe(&self, about: &File) -> Result<Description, RecordStoreError> {
+        Ok(Description::from_bytes(&self.cipher.decrypt(bytes(about).await?).await?)?)
+    }
+
+    async fn migrate(&self, workspaces: &WorkspaceStore) -> Result<(), RecordStoreError> {
+        for name in names(&self.folder).await? {
+            let read = async {
+                let about = open(&folder(&self.folder, &name, false).await?, ABOUT).await?;
+                Ok::<_, RecordStoreError>((self.describe(&about).await?, about.last_modified()))
+            };
+            // A description that cannot be read has no work that could be saved.
+            let Ok((Description { source, workspace: Some(own), .. }, written)) = read.await else {
+                continue;
+            };
+            let written_ms = whole(written).cast_signed();
+            if workspaces.get(&source).await?.is_none_or(|record| record.used_ms < written_ms) {
+                let base = Workspace::default();
+                let change =
+                    WorkspaceChange { source, given: String::new(), base, own, may_create: true };
+                workspaces.merge(&change, written_ms, &mut Vec::new()).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn keep(&self, parts: &SessionParts) -> Result<(), RecordStoreError> {
         let name = folder_name(&parts.name);
+        // Nothing is replaced or evicted before the work in it is safe.
+        let workspaces = WorkspaceStore::open().await?;
+        self.migrate(&workspaces).await?;
         let Some(events) = &parts.events else {
-            let folder = folder(&self.folder, &name, false).await?;
-            return self.write(&folder, ABOUT, &parts.about).await;
+            return self.describe_again(&name, &parts.about).await;
         };
         if parts.is_renewal {
             folder(&self.folder, &name, false).await?;
         }
-        self.make_room(&parts.name, (events.len() + parts.about.len()) as u64).await?;
+        let bytes = (events.len() + parts.about.len()) as u64;
+        self.make_room(&parts.name, bytes, &workspaces.all().await?).await?;
         // From here on, the previous session of that name is incomplete.
         self.remove(&name).await?;
         let folder = folder(&self.folder, &name, true).await?;
@@ -149,24 +211,48 @@ impl RecordStore {
         self.write(&folder, ABOUT, &parts.about).await
     }
 
-    async fn make_room(&self, name: &str, bytes: u64) -> Result<(), RecordStoreError> {
+    /// Replaces the description of events, unless another tab has evicted or replaced those.
+    async fn describe_again(
+        &self,
+        folder_name: &str,
+        about: &[u8],
+    ) -> Result<(), RecordStoreError> {
+        let cached = match self.session(folder_name).await {
+            Err(RecordStoreError::Unknown) => None,
+            found => found?.cached.map(|cached| cached.events),
+        };
+        if cached != Some(Description::from_bytes(about)?.events) {
+            return Ok(());
+        }
+        self.write(&folder(&self.folder, folder_name, false).await?, ABOUT, about).await
+    }
+
+    async fn make_room(
+        &self,
+        name: &str,
+        bytes: u64,
+        records: &[WorkspaceRecord],
+    ) -> Result<(), RecordStoreError> {
         TooLarge::check(bytes)?;
         self.clear_away().await?;
-        let mut others = self.list().await?.sessions;
-        others.retain(|other| other.name != name);
+        let mut others = self.list(records).await?;
+        let source = source_named(name.into());
+        others.retain(|other| other.source != source);
         // Logs can be loaded again, so they go first, and no file goes for them.
-        others.sort_by_key(|other| is_log(&other.name));
-        let is_crowded = |others: &[KeptSession]| {
-            MAX_SESSIONS as usize <= others.len()
-                || MAX_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
+        others.sort_by_key(|other| (other.source.goes_on(), std::cmp::Reverse(other.used_ms)));
+        let is_crowded = |others: &[ListedWorkspace]| {
+            let taken: u64 =
+                others.iter().filter_map(|other| other.cached).map(|it| it.bytes).sum();
+            MAX_CACHED as usize <= others.len() || MAX_KEPT < bytes + taken
         };
         while is_crowded(&others)
-            && let Some(oldest) = others.pop()
+            && let Some(Source::File { name: oldest, .. } | Source::Server { url: oldest }) =
+                others.pop().map(|other| other.source)
         {
-            if is_log(name) && !is_log(&oldest.name) {
+            if is_log(name) && !is_log(&oldest) {
                 return Err(RecordStoreError::Crowded);
             }
-            self.remove(&folder_name(&oldest.name)).await?;
+            self.remove(&folder_name(&oldest)).await?;
         }
         Ok(())
     }

@@ -24,12 +24,15 @@ fn read(capsule: &SharedCapsule) -> (Capsule, Vec<u8>) {
 fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     let mut session = file(&orders(30));
     let boards = r#"[{"name":"Shop","tiles":[]}]"#;
-    let events = session.take_unsaved().unwrap().events.unwrap();
-    reply(&mut session, Request::KeepBoards(boards.into()));
+    let whole = session.take_unsaved().unwrap();
+    reply(&mut session, Request::KeepBoards { before: String::new(), after: boards.into() });
 
-    let kept =
-        crate::worker::saved_session::reopen(&session.take_unsaved().unwrap().about, &events)
-            .unwrap();
+    let kept = crate::worker::saved_session::reopen(
+        &whole.about,
+        &whole.events.unwrap(),
+        Some(session.workspace().clone()),
+    )
+    .unwrap();
     let (capsule, events) = read(&made(&mut session, ""));
     let (shared, told) = uncapsule(capsule, &events).unwrap();
 

@@ -124,7 +124,7 @@ fn futures_are_kept_and_follow_other_definitions() {
     let digest = session.state().digest;
     let about = session.take_unsaved().expect("there is a fork more").about;
     let mut again = Session::new();
-    again.open(reopen(&about, &events).unwrap());
+    again.open(reopen(&about, &events, None).unwrap());
     assert_eq!(again.state().forks, session.state().forks);
     reply(&mut again, Request::LookAt { fork: Some(1) });
     assert_eq!(again.state().digest, digest);
