@@ -520,6 +520,8 @@ pub enum Update {
     },
     /// A problem for the user, as a sentence.
     Notice(String),
+    /// Several files were opened, but not all of their content. The sentences say what is missing.
+    LeftOut(String),
     /// The mapping, definitions, boards and what-if that are shown, as text for a link.
     Setup(String),
     /// A capsule was opened.

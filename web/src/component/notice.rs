@@ -1,21 +1,24 @@
-//! An error message that does not stop the page.
+//! An error or a warning that does not stop the page.
 
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::reactive::part;
 
-/// A message that stays until it is dismissed.
+/// Messages that stay until they are dismissed.
 #[component]
 pub(crate) fn Notice(
-    /// The message, if there is one.
+    /// The message about something that has failed, if there is one.
     text: RwSignal<Option<String>>,
+    /// The message about the parts of several files that were left out, if there is one.
+    left_out: RwSignal<Option<String>>,
 ) -> impl IntoView {
-    let shown = move || {
+    let shown = move |text: RwSignal<Option<String>>, tone: Tone, word: &str| {
+        let word = word.to_owned();
         text.get().map(|text_now| {
             view! {
                 <div class="notice">
-                    <Badge tone=Signal::stored(Tone::Crit) word=Signal::stored("failed".to_owned()) />
+                    <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
                     <span class="notice-text">{text_now}</span>
                     <button type="button" class="button" on:click=move |_| text.set(None)>
                         "Dismiss"
@@ -24,5 +27,10 @@ pub(crate) fn Notice(
             }
         })
     };
-    view! { <div role="alert" class="notices">{part(shown)}</div> }
+    view! {
+        <div role="alert" class="notices">
+            {part(move || shown(text, Tone::Crit, "failed"))}
+            {part(move || shown(left_out, Tone::Warn, "opened in part"))}
+        </div>
+    }
 }

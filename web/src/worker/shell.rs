@@ -514,7 +514,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
         }
     }
     if let Some(losses) = opening.borrow().losses() {
-        shell.port.send(WorkerMessage::Update(Update::Notice(losses)));
+        shell.port.send(WorkerMessage::Update(Update::LeftOut(losses)));
     }
 }
 
