@@ -70,9 +70,9 @@ pub(super) fn with_view(text: &str, name: &str, declaration: Option<&str>) -> St
 /// Returns the members of an object as they are written, with others in the place of one or else at
 /// the end.
 fn replaced(text: &str, object: Option<Json<'_>>, name: &str, mut new: Vec<String>) -> Vec<String> {
+    let Some(mut members) = object.map(Json::members) else { return new };
     let mut all = Vec::new();
-    let mut members = object.map(Json::members);
-    while let Some((key, value)) = members.as_mut().and_then(|it| it.next_as_written()) {
+    while let Some((key, value)) = members.next_as_written() {
         if key.as_str().as_deref() == Some(name) {
             all.append(&mut new);
         } else {
