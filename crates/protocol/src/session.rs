@@ -343,8 +343,6 @@ pub enum Request {
     Refused,
     /// Returns notices about the open events.
     Noticed,
-    /// Returns the names in the views that no event has.
-    Misspelt,
     /// Puts the events into the order of their times.
     OrderByTime,
     /// Sends a command to the server that is followed, or to the leader of the simulated cluster.
@@ -456,8 +454,6 @@ pub enum Reply {
     Incident(Option<IncidentState>),
     /// To [`Request::Refused`].
     Refused(Vec<RefusedRecord>),
-    /// To [`Request::Misspelt`]: a sentence for each name, with the closest one.
-    Misspelt(Vec<String>),
     /// To [`Request::Noticed`].
     Noticed(Noticed),
     /// To [`Request::Workspaces`].

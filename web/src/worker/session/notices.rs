@@ -89,6 +89,6 @@ pub(super) fn noticed(engine: &Engine, report: ReadReport) -> Noticed {
 }
 
 /// Returns a sentence for each name in the views that no event has.
-pub(super) fn misspelt(engine: &Engine) -> Vec<String> {
+fn misspelt(engine: &Engine) -> Vec<String> {
     sources::unmatched(engine).iter().take(MAX_REFUSED).map(ToString::to_string).collect()
 }

@@ -11,7 +11,7 @@ use everview_protocol::session::{CommandOutcome, CommandResult, Reply, Request, 
 use everview_sync::client::check_key;
 
 use super::Session;
-use super::notices::{misspelt, noticed};
+use super::notices::noticed;
 use super::playhead::PlayTick;
 use crate::worker::chart::chart;
 use crate::worker::cluster::Cluster;
@@ -134,7 +134,6 @@ impl Session {
             }
             Request::Refused => Reply::Refused(self.read_report().refusals),
             Request::Noticed => Reply::Noticed(noticed(self.fork_set.engine(), self.read_report())),
-            Request::Misspelt => Reply::Misspelt(misspelt(self.fork_set.engine())),
             Request::OrderByTime => self.order_by_time(),
             Request::Capsule { route } => self.capsule(&route),
             Request::Expect(link) => return self.expect_link(id, link),

@@ -136,7 +136,6 @@ impl Session {
             | Request::UndoDefine
             | Request::CancelDefine
             | Request::Noticed
-            | Request::Misspelt
             | Request::Draft(DraftRequest::Preview { .. })
             | Request::Capsule { .. } => {
                 if self.absence().is_none() {
@@ -175,7 +174,6 @@ impl Session {
         let reply = match request {
             Request::Define { .. } => Reply::Invalid(reason.into()),
             Request::Noticed => Reply::Noticed(Noticed::default()),
-            Request::Misspelt => Reply::Misspelt(Vec::new()),
             _ => Reply::Impossible(reason.into()),
         };
         self.reply(id, reply);
