@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 import { gzipSync } from "node:zlib";
-import { cells, defineShares, editor, editorText, fixture, go, goToView, open, pick, source, test, timeBar, visit } from "./dashboard.js";
+import { cells, defineShares, editor, editorText, fixture, go, goToView, open, openShop, pick, source, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
@@ -112,7 +112,7 @@ test("markup in an event is shown as text", { tag: "@quick" }, async ({ page }) 
 });
 
 test("a view of a column that does not exist is not applied", async ({ page }) => {
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
   await expect.poll(() => editorText(page)).toMatch(/views\.orders/);

@@ -11,7 +11,7 @@ import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
-import { pick, press, source, test, timeBar, visit } from "./dashboard.js";
+import { defineShop, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 import { slowLine } from "./slow-line.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
@@ -22,7 +22,7 @@ const titles = (page: Page) => page.locator(".tile h2");
 const menu = (page: Page) => page.getByRole("dialog", { name: "Menu of the tile" });
 const saved = (page: Page) => page.locator(".board-saved");
 
-/** Returns a shop with an order every so many seconds, each of five events and €10. */
+/** Returns a shop with an order every so many seconds, each of five events and 1,000 cents. */
 function shop(orders: number, seconds: number): Buffer {
   const lines: string[] = [];
   for (let order = 0; order < orders; order += 1) {
@@ -41,7 +41,7 @@ function shop(orders: number, seconds: number): Buffer {
   return Buffer.from(`${lines.join("\n")}\n`);
 }
 
-async function openShop(page: Page, orders = 120, seconds = 3600): Promise<void> {
+async function openOrders(page: Page, orders = 120, seconds = 3600): Promise<void> {
   // Playwright passes large files only by their paths.
   const file = test.info().outputPath("shop.ndjson");
   writeFileSync(file, shop(orders, seconds));
@@ -49,48 +49,50 @@ async function openShop(page: Page, orders = 120, seconds = 3600): Promise<void>
   await page.getByTitle("Open a file, an address or the simulation").click();
   await page.locator("#file-input").setInputFiles(file);
   await expect(source(page)).toHaveText("shop.ndjson", { timeout: 120_000 });
+  await expect(page).toHaveURL(/src=file:shop/);
+  await defineShop(page, 120_000);
 }
 
 test("a file opens on a board that follows the time bar and answers Why", async ({ page }) => {
-  await openShop(page);
+  await openOrders(page);
   const revenue = tile(page, "Revenue");
-  await expect(revenue).toContainText(/all time€1,200\.00$/);
-  await expect(tile(page, "Revenue by day and region")).toContainText("north: €400.00");
+  await expect(revenue).toContainText(/all time1,200\.00$/);
+  await expect(tile(page, "Revenue by day and region")).toContainText("north: 400.00");
   await expect(page.locator(".board")).not.toContainText(/not yet|so far/);
 
-  await revenue.getByRole("button", { name: "€1,200" }).click();
+  await revenue.getByRole("button", { name: /^1,200/ }).click();
   const why = page.getByRole("complementary", { name: "Why" });
-  await expect(why).toContainText(/3 rows.*SELECT SUM\(revenue_cents\).*north €400\.00/s);
+  await expect(why).toContainText(/3 rows.*SELECT SUM\(revenue_cents\).*north 400\.00/s);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await page.keyboard.press("Escape");
-  await expect(revenue.getByRole("button", { name: "€1,200" })).toBeFocused();
+  await expect(revenue.getByRole("button", { name: /^1,200/ })).toBeFocused();
 
   await press(page, "ArrowLeft");
   await press(page, "ArrowLeft");
   await expect(page.locator(".board-past")).toContainText("Fri 6 Mar 2026, 23:00");
-  await expect(revenue).toContainText("€1,190.00");
+  await expect(revenue).toContainText("1,190.00");
   await press(page, "Home");
-  await expect(revenue).toContainText("€0.00");
+  await expect(revenue).toContainText("0.00");
   await expect(tile(page, "Top customers")).toContainText("No rows at this moment.");
 });
 
 test("the range says which period, and the time bar as of when", { tag: "@quick" }, async ({ page }) => {
-  await openShop(page);
+  await openOrders(page);
   await page.getByRole("button", { name: "Menu of Revenue", exact: true }).click();
   await menu(page).getByLabel("Show").selectOption("The chosen day");
   await menu(page).getByLabel("Only where").fill("region <> 'west'");
   await page.getByRole("button", { name: "Previous period" }).click();
   const revenue = tile(page, "Revenue");
-  await expect(revenue).toContainText("placed Thu 5 Mar 2026, where region <> 'west'€160.00");
+  await expect(revenue).toContainText("placed Thu 5 Mar 2026, where region <> 'west'160.00");
   await expect(page).toHaveURL(/range=day@2026-03-05/);
 
   await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
 
   await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
-  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 vs the day before/);
+  await expect(revenue).toContainText(/Thu 5 Mar 2026.*40\.00±0\.00 vs the day before/);
   await revenue.getByRole("button", { name: "vs the day before" }).click();
   const why = page.getByRole("complementary", { name: "Why" });
-  await expect(why).toContainText("compares €40.00 with €40.00 from 4 Mar, 00:00 to 4 Mar, 05:01.");
+  await expect(why).toContainText("compares 40.00 with 40.00 from 4 Mar, 00:00 to 4 Mar, 05:01.");
 
   await page.getByLabel("Period", { exact: true }).selectOption("Last 7 days");
   await expect(revenue).toContainText("The log does not cover the 7 days before");
@@ -131,17 +133,17 @@ async function csvOf(page: Page, title: string): Promise<string[]> {
 }
 
 test("a pressed group and a range narrow the board, its Why and its CSV", { tag: "@quick" }, async ({ page }) => {
-  await openShop(page);
+  await openOrders(page);
   const revenue = tile(page, "Revenue").locator(".tile-value");
   const customers = tile(page, "Top customers");
   await page.locator(".chart-key").getByRole("button", { name: "Filter by south" }).click();
-  await expect(revenue).toHaveText("€400.00");
+  await expect(revenue).toHaveText("400.00");
   await expect(customers).toContainText(/all time.*c-1.*c-10.*c-100.*c-103/);
   await page.getByLabel("Period", { exact: true }).selectOption("Two dates");
   await page.getByLabel("First day").fill("2026-03-03");
   await page.getByLabel("Last day").fill("2026-03-04");
   await expect(page).toHaveURL(/range=2026-03-03\.\.2026-03-04&where=region:south/);
-  await expect(revenue).toHaveText("€160.00");
+  await expect(revenue).toHaveText("160.00");
   expect(await csvOf(page, "Revenue by day")).toEqual([
     "period_start,revenue_cents",
     "2026-03-03T00:00:00.000Z,8000",
@@ -150,22 +152,22 @@ test("a pressed group and a range narrow the board, its Why and its CSV", { tag:
   await revenue.click();
   const why = page.getByRole("complementary", { name: "Why" });
   await expect(why).toContainText(/region: south.*16 rows/s);
-  await customers.getByRole("button", { name: "€10.00" }).first().click();
+  await customers.getByRole("button", { name: "10.00" }).first().click();
   await expect(why.getByRole("link")).toHaveText(["o-25"]);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
 
   await page.goto(`${page.url()}&at=${30 * 5}`);
-  await expect(revenue).toHaveText("€20.00");
+  await expect(revenue).toHaveText("20.00");
   await customers.getByRole("button", { name: "Filter by c-28" }).click();
-  await expect(revenue).toHaveText("€10.00");
+  await expect(revenue).toHaveText("10.00");
   await page.getByRole("button", { name: "Remove the filter Customer: c-28" }).click();
   await page.getByRole("button", { name: "Remove the filter Region: south" }).click();
-  await expect(revenue).toHaveText("€60.00");
+  await expect(revenue).toHaveText("60.00");
   await expect(saved(page)).toHaveText("Proposed from the views");
 });
 
 test("tiles are moved and removed by keys and by the pointer", async ({ page }) => {
-  await openShop(page);
+  await openOrders(page);
   await page.getByRole("button", { name: "Menu of Revenue per order", exact: true }).focus();
   await page.keyboard.press("Alt+ArrowLeft");
   await expect(titles(page).nth(1)).toHaveText("Revenue per order");
@@ -183,7 +185,7 @@ test("tiles are moved and removed by keys and by the pointer", async ({ page }) 
 });
 
 test("a query says where it is wrong, and its numbers lead to their rows", async ({ page }) => {
-  await openShop(page);
+  await openOrders(page);
   await page.getByRole("button", { name: "Add tile" }).click();
   await menu(page).getByRole("button", { name: "SQL" }).click();
   await menu(page).getByLabel("SELECT over the views").fill("SELECT\nnothing FROM orders");
@@ -193,7 +195,7 @@ test("a query says where it is wrong, and its numbers lead to their rows", async
 
   await menu(page).getByLabel("SELECT over the views").fill("SELECT SUM(total_cents) FROM orders");
   await page.keyboard.press("Control+Enter");
-  await tile(page, "Query").getByRole("button", { name: "€1,200.00" }).click();
+  await tile(page, "Query").getByRole("button", { name: "1,200.00" }).click();
   await page.getByRole("complementary", { name: "Why" }).getByRole("link", { name: /^o-/ }).first().click();
   await expect(page).toHaveURL(/#\/views\/orders\?.*cell=total_cents&tab=why/);
 });
@@ -229,7 +231,7 @@ test.describe("on a server", () => {
     const [first, second] = [await context.newPage(), await context.newPage()];
     for (const page of [first, second]) {
       await page.goto(server.url);
-      await expect(page.locator(".tile").first()).toContainText("€12.50");
+      await expect(page.locator(".tile").first()).toContainText("12.50");
     }
     // The second editor does not hear of the first one's change before making its own.
     await second.route("**/boards", (route) => route.abort());
@@ -274,7 +276,7 @@ test.describe("on a server", () => {
       await page.goto(server.url);
       const takings = page.locator(".tile-value");
 
-      for (const [range, sum] of Object.entries({ "24 hours": "€4.00", "30 days": "€7.00", "7 days": "€6.00" })) {
+      for (const [range, sum] of Object.entries({ "24 hours": "4.00", "30 days": "7.00", "7 days": "6.00" })) {
         await page.getByLabel("Period", { exact: true }).selectOption(`Last ${range}`);
         await expect(takings).toHaveText(sum);
       }
@@ -282,7 +284,7 @@ test.describe("on a server", () => {
       await expect(page).toHaveURL(/range=7d&where=card:/);
       await page.reload();
 
-      await expect(tile(page, "Takings")).toContainText("sold in the last 7 days€2.00");
+      await expect(tile(page, "Takings")).toContainText("sold in the last 7 days2.00");
       await expect(tile(page, "Regions")).toContainText("Not filtered by card. The range does not apply to this tile.");
       expect(await csvOf(page, "Cards")).toEqual(["card,cents", ",200"]);
       expect(await (await fetch(`${server.url}/boards`)).json()).toMatchObject({ version: 1 });
@@ -297,7 +299,7 @@ test.describe("on a server", () => {
 
     await page.goto(server.url);
 
-    await expect(page.locator(".tile-value").first()).toHaveText("€12.50");
+    await expect(page.locator(".tile-value").first()).toHaveText("12.50");
     await expect(page.locator("#log-facts")).toHaveText("Loading the time bar…");
   });
 
@@ -359,10 +361,10 @@ test.describe("on a server", () => {
       await page.locator("#tile-menu-0").click();
       await menu(page).getByText("Tell me when…").click();
       await menu(page).getByLabel("When it").selectOption(`is ${side}`);
-      await menu(page).getByLabel("Limit").fill("€20");
+      await menu(page).getByLabel("Limit").fill("20");
       await menu(page).getByLabel("Webhook").fill(`http://${host}/told`);
       await menu(page).getByRole("button", { name: "Set alert" }).click();
-      await expect(watched).toContainText(`Alert ${side} €20.00`);
+      await expect(watched).toContainText(`Alert ${side} 20.00`);
       await page.keyboard.press("Escape");
     }
     async function endAlert(): Promise<void> {
@@ -376,7 +378,7 @@ test.describe("on a server", () => {
     await expect(saved(page)).toHaveText("Saved on the server");
     await server.post(sold("2", 700), sold("3", 100));
     const message =
-      '"alert_title":"Revenue","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
+      '"alert_title":"Revenue","alert_limit":2000,"alert_limit_text":"above 20.00","alert_value":2050,"alert_value_text":"20.50"';
     await expect.poll(() => posts).toEqual([expect.stringContaining(message)]);
     await endAlert();
 
@@ -401,9 +403,9 @@ test("nine tiles keep 60 frames a second while the time bar is dragged over a mi
   test.skip(!process.env.EVERVIEW_FULL, "it takes a minute, and needs a release build");
   test.setTimeout(300_000);
   await page.setViewportSize({ width: 1440, height: 1100 });
-  await openShop(page, 200_000, 4);
+  await openOrders(page, 200_000, 4);
   await expect(page.locator("#log-facts")).toContainText("1,000,000 events", { timeout: 200_000 });
-  await expect(tile(page, "Revenue")).toContainText("€2,000,000.00");
+  await expect(tile(page, "Revenue")).toContainText("2,000,000.00");
   while ((await titles(page).count()) < 9) {
     const count = await titles(page).count();
     await page.getByRole("button", { name: "Add tile" }).click();

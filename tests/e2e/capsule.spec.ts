@@ -1,7 +1,7 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
-import { fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
+import { fixture, go, goToView, manyEvents, openShop, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 
 const said = (page: Page) => page.locator("#capsule-said");
 
@@ -16,7 +16,7 @@ async function saved(page: Page): Promise<Buffer> {
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
 });
 
 // A page that stayed open would play its simulation during all later tests.

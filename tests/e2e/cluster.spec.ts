@@ -99,7 +99,7 @@ test("commands are decided, and one that is refused leaves the form as it was", 
   await expect(results.first()).toContainText(/accepted, #/);
   await goToView(page, "orders");
   await page.getByLabel("Text in a row").fill("mine");
-  await expect(page.locator(".grid-row")).toHaveText([/^mineadanorth.*€13.50$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^mineadanorth.*13.50$/]);
 });
 
 test("a command with a key that was used is done once", async ({ page }) => {

@@ -109,6 +109,28 @@ export async function editorText(page: Page): Promise<string> {
   return page.locator("everview-editor").evaluate((element) => Reflect.get(element, "value"));
 }
 
+/** Gives the open file the definitions of the made-up shop, as a user would, and returns to the same place. */
+export async function defineShop(page: Page, timeout = 30_000): Promise<void> {
+  const files = ["core/src/orders/views.toml", "sync/src/definitions/any_stream.toml"];
+  const text = files.map((file) => readFileSync(join(import.meta.dirname, "../../crates", file), "utf8")).join("\n");
+  await expect(page).toHaveURL(/src=/);
+  const place = new URL(page.url()).hash;
+  await page.evaluate(() => location.assign("#/definitions"));
+  await expect.poll(() => editorText(page)).toMatch(/\[views\./);
+  await editor(page).fill(text);
+  await page.keyboard.press("Control+Enter");
+  await expect(page.locator(".definitions-result")).toContainText("applied to every event", { timeout });
+  await page.evaluate((hash) => location.assign(hash), place);
+  await expect(page.locator(".definitions")).toHaveCount(0);
+}
+
+/** Opens the fixture with orders, and defines the views of the made-up shop. */
+export async function openShop(page: Page): Promise<void> {
+  await open(page, "orders.ndjson");
+  await expect(page).toHaveURL(/src=file:orders/);
+  await defineShop(page);
+}
+
 /** Defines a view `shares` over orders. It divides by zero at #3, so it refuses that event. */
 export async function defineShares(page: Page): Promise<void> {
   await page.goto("/#/definitions");

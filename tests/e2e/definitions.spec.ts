@@ -53,7 +53,7 @@ test("the previous views can be restored, and the later ones again", async ({ pa
   await visit(page);
   await open(page, "orders.ndjson");
   await page.goto("/#/definitions");
-  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.records/);
   const back = page.getByRole("button", { name: "Restore the previous views" });
   await expect(back).toHaveCount(0);
   await editor(page).fill('[views.pieces]\nkey = "data.sku"\n[views.pieces.on.ItemAdded]\nadd = { pieces = "data.quantity" }\n');
@@ -64,9 +64,9 @@ test("the previous views can be restored, and the later ones again", async ({ pa
 
   await page.goto("/#/definitions");
   await back.click();
-  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.records/);
   await expect(result(page)).toContainText("applied to every event");
-  await goToView(page, "orders");
+  await goToView(page, "streams");
   await expect(page.locator(".grid-row")).toHaveCount(3);
 
   await page.goto("/#/definitions");

@@ -1,6 +1,6 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { go, goToView, open, press, test, timeBar, visit, where } from "./dashboard.js";
+import { go, goToView, openShop, press, test, timeBar, visit, where } from "./dashboard.js";
 
 const summary = (page: Page) => page.locator("#diff-summary");
 const mode = (page: Page) => where(page);
@@ -14,7 +14,7 @@ async function whatIf(page: Page, position: number): Promise<void> {
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await expect(page.getByText("Saved in this browser")).toBeVisible();
 });
 
@@ -70,18 +70,23 @@ test("futures with a changed and an added event form a tree", async ({ page }) =
   await expect(page.getByTitle("Other futures")).toBeHidden();
 });
 
-test("a command is tried out in another future", async ({ page }) => {
+test("a command is tried out in another future of the simulation, and not of a file", async ({ page }) => {
   await whatIf(page, 10);
+  await expect(page.getByRole("button", { name: "Add it" })).toBeVisible();
+  await expect(page.getByLabel("A command was sent after it")).toHaveCount(0);
+
+  await page.goto("about:blank");
+  await visit(page, "#/streams?src=sim:7&at=10&event=10");
+  await page.getByText("What if…", { exact: true }).click();
   await page.getByLabel("A command was sent after it").selectOption("PlaceOrder");
-  await page.getByLabel("about order").fill("order-99");
+  await page.getByLabel("about order").fill("my-order");
   await expect(page.getByLabel("with", { exact: true })).toHaveValue(/"customer": "ada"/);
   await page.getByRole("button", { name: "Send it" }).click();
   await expect(mode(page)).toContainText("What if w1");
-  await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "11");
   const bar = page.getByRole("group", { name: "Another future" });
-  await expect(bar).toContainText("PlaceOrder order-99 after #10");
+  await expect(bar).toContainText("PlaceOrder my-order after #10");
   // In that future, the order is placed already.
-  await page.goto(`/#/streams?src=file:orders.ndjson&fork=1&event=11`);
+  await page.goto(`/#/streams?src=sim:7&fork=1&event=11`);
   await page.getByText("What if…", { exact: true }).click();
   await page.getByRole("button", { name: "Send it" }).click();
   await expect(page.getByRole("alert")).toContainText("rejected after #11");

@@ -1,7 +1,7 @@
 // The three things for which people come, with the number of presses that they take.
 
 import { expect, type Page } from "@playwright/test";
-import { source, test, visit } from "./dashboard.js";
+import { openShop, source, test, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await page.addInitScript(() => {
@@ -28,7 +28,7 @@ test("the day with the largest revenue is found without typing", { tag: "@quick"
   await choices.getByRole("button", { name: "day", exact: true }).click();
   await expect(page.locator(".answer")).toHaveText(/Add up the\s+amount_cents\s+of every\s+OrderPaid\s+event, for each\s+day/);
   await page.getByRole("button", { name: "Keep as “amount cents by day”" }).click();
-  await expect(page.getByText(/has the most amount: €/).first()).toBeVisible();
+  await expect(page.getByText(/has the most amount: [\d,]+\.\d\d/).first()).toBeVisible();
   await expect(page.getByRole("img", { name: /the most amount/ })).toBeVisible();
   const { clicks, keys } = await counted(page);
   expect(clicks).toBeLessThanOrEqual(6);
@@ -36,7 +36,7 @@ test("the day with the largest revenue is found without typing", { tag: "@quick"
 });
 
 test("a tile of one's own is on a saved board after five choices and a confirmation", { tag: "@quick" }, async ({ page }) => {
-  await page.getByRole("button", { name: "Try one" }).click();
+  await openShop(page);
   await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
   const before = (await counted(page)).clicks;
   const lists = { View: "orders", Measure: "Average total", "Split by": "status" };
@@ -53,7 +53,7 @@ test("a tile of one's own is on a saved board after five choices and a confirmat
   expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(6);
   expect(keys).toBe(0);
   await page.reload();
-  await expect(page.locator(".tile").last()).toContainText(/Average total by status.*shipped€\d+\.\d\d/);
+  await expect(page.locator(".tile").last()).toContainText(/Average total by status.*shipped\d+\.\d\d/);
 });
 
 test("one press kills the leader, and leads to the sentence that says what was lost", { tag: "@quick" }, async ({ page }) => {

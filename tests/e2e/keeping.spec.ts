@@ -36,7 +36,7 @@ async function inWorker(page: Page, script: string): Promise<void> {
 
 test("a file is still there after a reload, at the same position", { tag: "@quick" }, async ({ page }) => {
   await kept(page, "orders.ndjson");
-  await goToView(page, "orders");
+  await goToView(page, "streams");
   await press(page, "Home");
   for (const _ of [1, 2, 3]) await page.keyboard.press(".");
   await expect(page).toHaveURL(/src=file:orders\.ndjson/);

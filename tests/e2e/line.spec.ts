@@ -249,7 +249,7 @@ test("the events between the marks are saved, and can be opened", async ({ page 
   await now(page, 10);
   await press(page, "A");
   const digest = page.locator("#view-digest");
-  await goToView(page, "orders");
+  await goToView(page, "streams");
   const before = await digest.getAttribute("title");
   await page.getByTitle("Marked moments").click();
   const download = page.waitForEvent("download");

@@ -1,10 +1,10 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { defineShares, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
+import { defineShares, goToView, manyEvents, openShop, pick, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
 });
 
 const now = (page: Page, position: number) =>

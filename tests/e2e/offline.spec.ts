@@ -5,14 +5,14 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { editor, goToView, open, source, test, visit } from "./dashboard.js";
+import { editor, goToView, openShop, source, test, visit } from "./dashboard.js";
 import { dashboard, host } from "./host.mjs";
 
 test.use({ serviceWorkers: "allow" });
 
 test("without a network, the dashboard opens with the kept session", async ({ page, context }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await expect(page.getByText("Saved in this browser")).toBeVisible();
   await goToView(page, "orders");
   await expect(page).toHaveURL(/src=file:/);

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { gzipSync } from "node:zlib";
-import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit, where } from "./dashboard.js";
+import { cells, defineShop, fixture, go, goToView, manyEvents, open, openShop, pick, press, source, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
@@ -15,10 +15,10 @@ test("the page opens with a simulated shop that is running", async ({ page }) =>
   await expect(timeBar(page)).not.toHaveAttribute("aria-valuenow", before ?? "");
 });
 
-test("a file of orders opens with the views of orders", async ({ page }) => {
-  await open(page, "orders.ndjson");
+test("a file of orders gets the views that are defined for it", async ({ page }) => {
+  await openShop(page);
   await goToView(page, "revenue_by_region");
-  await expect(page.locator(".grid-row")).toHaveText([/^north1€9.00$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^north19.00$/]);
   await goToView(page, "orders");
   const keys = async () => (await cells(page)).map((row) => row[0]);
   await expect.poll(keys).toEqual(["order-1", "order-2", "order-3"]);
@@ -50,7 +50,7 @@ test("an address is opened, and its link leads to the same moment", async ({ pag
     route.fulfill({ body: fixture("orders.ndjson") }),
   );
   await page.goto("about:blank");
-  await visit(page, "#/views/orders?src=/shop/orders.ndjson&at=3");
+  await visit(page, "#/views/streams?src=/shop/orders.ndjson&at=3");
   await expect(source(page)).toHaveText("orders.ndjson");
   await expect(page.locator(".view-facts")).toContainText("2 rows as of event #3");
 });
@@ -199,12 +199,13 @@ test("events that are newest first are sorted, or else reported", async ({ page 
   await expect(dialog).toContainText("earlier than the one before");
   await dialog.getByRole("button", { name: "Sort by time" }).click();
   await expect(dialog).toBeHidden();
+  await defineShop(page);
   await goToView(page, "revenue_by_region");
-  await expect(page.locator(".grid-row")).toHaveText([/^north1€9.00$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^north19.00$/]);
 });
 
 test("a file that is opened from the builder gets views of its own", async ({ page }) => {
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await go(page, "New view");
   await expect(page.getByRole("button", { name: /^Keep as/ })).toBeVisible();
   await pick(page, "many.ndjson", manyEvents(30));

@@ -80,7 +80,7 @@ test("a single server leads to a simulated failover in one press, and back", { t
 });
 
 test("a link to a file leads to its place once the file is opened", async ({ page }) => {
-  await visit(page, "#/views/orders?src=file:orders.ndjson&at=3");
+  await visit(page, "#/views/streams?src=file:orders.ndjson&at=3");
   await pick(page, "orders.ndjson", fixture("orders.ndjson"));
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "3");
   await expect(page.locator(".grid-row")).toHaveCount(2);

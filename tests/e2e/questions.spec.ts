@@ -34,8 +34,8 @@ test("a view gets a filter, a second grouping and a name, and is kept in its ord
   );
   expect(await violations(page)).toEqual([]);
 
-  await page.getByLabel("Name of the view").fill("Orders");
-  await expect(page.getByRole("button", { name: "Keep as “orders 2”" })).toBeVisible();
+  await page.getByLabel("Name of the view").fill("Records");
+  await expect(page.getByRole("button", { name: "Keep as “records 2”" })).toBeVisible();
   await page.getByLabel("Name of the view").fill("Cheap things");
   await page.getByRole("button", { name: "Keep as “cheap things”" }).click();
   await expect

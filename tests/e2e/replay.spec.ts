@@ -2,7 +2,21 @@
 
 import { gzipSync } from "node:zlib";
 import { expect, type Page } from "@playwright/test";
-import { cells, editor, go, goToView, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
+import {
+  cells,
+  defineShop,
+  editor,
+  go,
+  goToView,
+  open,
+  openShop,
+  pick,
+  press,
+  source,
+  test,
+  timeBar,
+  visit,
+} from "./dashboard.js";
 
 const changes = (page: Page) => page.locator("#changes");
 const view = (page: Page, name: string) => changes(page).locator(`[data-view=${name}]`);
@@ -13,7 +27,7 @@ test.beforeEach(async ({ page }) => visit(page));
 test("Play goes through the events of one stream, beside the rows that they change", { tag: "@quick" }, async ({
   page,
 }) => {
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await go(page, "Events");
   await stream(page, "order-2").click();
   await expect
@@ -40,7 +54,7 @@ test("Play goes through the events of one stream, beside the rows that they chan
   await timeBar(page).click({ position: { x: ((await timeBar(page).boundingBox())?.width ?? 0) / 3, y: 10 } });
   await expect(page.locator(".moment-flag")).toHaveText("2 of 4");
   await expect(changes(page).locator("h2")).toHaveText("ItemAdded changed 3 rows");
-  await expect(view(page, "orders").locator(".replay-changed")).toHaveText(["0 → 1", "€0.00 → €12.00"]);
+  await expect(view(page, "orders").locator(".replay-changed")).toHaveText(["0 → 1", "0.00 → 12.00"]);
   await expect(view(page, "orders").locator("pre")).toContainText('on.ItemAdded.add = { items = "data.quantity"');
   await expect(changes(page)).toContainText("Unchanged: revenue_by_region, top_customers");
 
@@ -101,6 +115,8 @@ test("in a million events, a stream is listed and a step is shown at once", { ta
   });
   await pick(page, "million.ndjson.gz", gzipSync(lines.join("\n"), { level: 1 }));
   await expect(source(page)).toHaveText("million.ndjson.gz", { timeout: 120_000 });
+  await expect(page).toHaveURL(/src=file:million/);
+  await defineShop(page, 120_000);
   await go(page, "Events");
   await expect(changes(page)).toHaveAttribute("data-position", "1000000", { timeout: 60_000 });
 

@@ -1,10 +1,10 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { cells, editor, go, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
+import { cells, editor, go, goToView, manyEvents, openShop, pick, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
 });
 
 /** Returns a cell, by the first text of its row and the title of its column. */
@@ -23,7 +23,7 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await expect(causes).toHaveText([
     /^OrderShipped order-1 5 Jan 2026, 09:30:00 status paid → shipped/,
     /^OrderPaid .* status placed → paid/,
-    /^ItemAdded .* items 0 → 2 total_cents €0.00 → €9.00/,
+    /^ItemAdded .* items 0 → 2 total_cents 0.00 → 9.00/,
     /^OrderPlaced order-1, new row .* status placed/,
   ]);
   await expect(causes.first().getByRole("button")).toHaveAttribute("title", /^#6 · 5 Jan 2026, 09:30:00\.000 UTC · OrderShipped · paid → shipped · on\.OrderShipped\.set\.status/);
@@ -83,10 +83,10 @@ test("a cell is explained with the keyboard alone", async ({ page }) => {
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("ArrowDown");
   for (let column = 0; column < 6; column += 1) await page.keyboard.press("ArrowRight");
-  await expect(page.locator("td[aria-selected=true]")).toHaveText("€12.00");
+  await expect(page.locator("td[aria-selected=true]")).toHaveText("12.00");
   await page.keyboard.press("w");
   await expect(page.locator("#drawer")).toBeFocused();
-  await expect(page.locator("#why-value")).toHaveText("€12.00");
+  await expect(page.locator("#why-value")).toHaveText("12.00");
   await page.getByLabel("Cell", { exact: true }).selectOption("region");
   await expect(page.locator("#why-value")).toHaveText("south");
   await expect(page).toHaveURL(/sel=row:order-2&cell=region&tab=why/);
@@ -117,13 +117,13 @@ test("three quick presses go three changes back", async ({ page }) => {
 test("a sum lists its source rows, with links to their events", async ({ page }) => {
   await goToView(page, "revenue_by_region");
   await cell(page, "north", 2).click();
-  await expect(page.locator("#why-value")).toHaveText("€9.00");
-  await expect(page.locator("#why-contributions li")).toHaveText([/^order-1 €9.00$/]);
+  await expect(page.locator("#why-value")).toHaveText("9.00");
+  await expect(page.locator("#why-contributions li")).toHaveText([/^order-1 9.00$/]);
   await page.locator("#why-contributions").getByRole("link", { name: "order-1" }).click();
   await expect(page.getByRole("heading", { level: 1 })).toHaveText("Views / Orders");
   await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
-  await expect(page.locator("#why-value")).toHaveText("€9.00");
-  await expect(page.locator("td[aria-selected=true]")).toHaveText("€9.00");
+  await expect(page.locator("#why-value")).toHaveText("9.00");
+  await expect(page.locator("td[aria-selected=true]")).toHaveText("9.00");
 });
 
 test("a long list says that only some of its rows are traced, and leaves room for them", async ({ page }) => {
@@ -149,13 +149,13 @@ test("a row has a history, also in a derived view and after it is gone", async (
   await expect(versions).toHaveText([
     /^OrderCancelled.*status paid → cancelled/,
     /^OrderPaid.*status placed → paid/,
-    /^ItemAdded.*items 0 → 1 total_cents €0.00 → €12.00/,
+    /^ItemAdded.*items 0 → 1 total_cents 0.00 → 12.00/,
     /^OrderPlaced.*new row.*customer bo/,
   ]);
 
   await page.evaluate(() => location.assign("#/views/revenue_by_region?sel=row:south&tab=why"));
   await expect(drawer(page)).toContainText("has no such row");
-  await expect(versions).toHaveText([/^OrderCancelled removed/, /^OrderPaid new row.*revenue_cents €12.00/]);
+  await expect(versions).toHaveText([/^OrderCancelled removed/, /^OrderPaid new row.*revenue_cents 12.00/]);
 });
 
 test("a link leads to a cell, and a missing row is reported", async ({ page }) => {

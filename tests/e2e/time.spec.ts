@@ -1,9 +1,9 @@
 import { expect } from "@playwright/test";
-import { cells, go, goToView, open, press, test, timeBar, visit, where } from "./dashboard.js";
+import { cells, go, goToView, openShop, press, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
 });
 
 test("the time bar takes the views to any position and back to the same digest", { tag: "@quick" }, async ({ page }) => {

@@ -3,7 +3,7 @@
 import { expect, type Page } from "@playwright/test";
 
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
-import { open, source, test, visit } from "./dashboard.js";
+import { openShop, source, test, visit } from "./dashboard.js";
 
 // The cluster's parts and a server's board share a heading. Other pages lie between them, so that each step changes it.
 const places = [
@@ -46,7 +46,7 @@ test("every page shows a simulation", { tag: "@quick" }, async ({ page }) => {
 
 test("every page shows a file", { tag: "@quick" }, async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
   await tour(page, "orders");
 });
 

@@ -1,9 +1,9 @@
 import { expect } from "@playwright/test";
-import { cells, editor, editorText, go, goToView, open, test, visit } from "./dashboard.js";
+import { cells, editor, editorText, go, goToView, openShop, test, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
-  await open(page, "orders.ndjson");
+  await openShop(page);
 });
 
 test("a table is sorted by its titles, and the order is in the link", async ({ page }) => {
