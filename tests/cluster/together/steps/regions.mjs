@@ -153,6 +153,21 @@ class RegionalBank {
     await this.converge();
   }
 
+  /** An operator in each region corrects one conflict at the same time, and only one correction is made. */
+  async correctTwice() {
+    const { conflicts } = await this.bank.demand("/conflicts?open=true", { node: this.#nodeOf(0) });
+    const { id, later } = conflicts.find((it) => this.accounts.includes(it.later.stream));
+    const path = `/conflicts/resolve?conflict=${id}&command=Withdraw&stream=${later.stream}`;
+    const corrections = [0, 1].map(async (region) => {
+      const key = this.world.newName("correction");
+      const { status, code } = await this.bank.ask(path, { node: this.#nodeOf(region), body: { cents: 1, mark: key } });
+      if (status === 204) this.#commands.set(key, { type: "Withdraw", stream: later.stream, key });
+      return code ?? status;
+    });
+    assert.deepEqual((await Promise.all(corrections)).sort(), [204, "conflict-resolved"]);
+    await this.converge();
+  }
+
   async close() {
     this.auditor.close();
     await this.regions.end();
@@ -177,6 +192,7 @@ export const twoRegions = {
       await bank.erase();
       await bank.checkKeys();
     }
+    await bank.correctTwice();
     await bank.close();
   },
 };
