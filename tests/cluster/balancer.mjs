@@ -176,11 +176,12 @@ export class RecordingClient {
     return until("writes are acknowledged", () => this.acknowledged.filter(({ sent }) => sent > now).length >= 10);
   }
 
-  /** Returns the longest time without an acknowledged write. */
-  longestGap() {
+  /** Returns the longest time without an acknowledged write, of those that overlap a period. */
+  longestGap(period = { from: 0, to: Infinity }) {
     const times = this.acknowledged.map(({ answered }) => answered);
     const gaps = times.slice(1).map((to, index) => ({ from: times[index], to, ms: to - times[index] }));
-    return gaps.reduce((longest, gap) => (gap.ms > longest.ms ? gap : longest));
+    const overlapping = gaps.filter(({ from, to }) => period.from <= to && from <= period.to);
+    return overlapping.reduce((longest, gap) => (gap.ms > longest.ms ? gap : longest));
   }
 
   async stop() {

@@ -220,6 +220,8 @@ impl Replica {
         }
         self.compare_after_gap()?;
         self.read_to(head)?;
+        // From the touch on, a late node counts as down.
+        self.look_for_blockage()?;
         self.cluster.members().touch(Instant::now());
         Ok(())
     }
@@ -234,9 +236,6 @@ impl Replica {
         let announced = std::mem::take(&mut self.cluster.members().announced);
         self.read_to(announced)?;
         self.check_unfenced()?;
-        if is_due {
-            self.look_for_blockage()?;
-        }
         let cluster = Arc::clone(&self.cluster);
         let mut members = cluster.members();
         let now = Instant::now();

@@ -55,8 +55,8 @@ const SET_SECRETS: &str = "
     INSERT INTO {schema}.everview_secrets AS known VALUES ($1, 1, $3)
     ON CONFLICT (block) DO UPDATE SET revision = $2 + 1, secrets = $3 WHERE known.revision = $2";
 
-/// The milliseconds for which the oldest write with the text `$1` has waited, if these are more than `$2`, and
-/// whether writes wait for a replica. One that is still being sent waits for its node, not for the server.
+/// The milliseconds for which the oldest write with the text `$1` has waited, if it has for `$2` seconds or
+/// its table is locked, and whether writes wait for a replica. One that is still being sent waits for its node.
 const BLOCKED_WRITES: &str = "
     SELECT (extract(epoch FROM now() - min(query_start)) * 1000)::bigint,
         coalesce(bool_or(wait_event = 'SyncRep'), false)
@@ -66,7 +66,8 @@ const BLOCKED_WRITES: &str = "
                 SELECT FROM pg_stat_replication WHERE coalesce(sync_state IN ('sync', 'quorum'), true))
     FROM pg_stat_activity
     WHERE datname = current_database() AND state = 'active' AND strpos(query, $1) > 0
-        AND wait_event_type IS DISTINCT FROM 'Client' AND query_start < now() - make_interval(secs => $2)";
+        AND wait_event_type IS DISTINCT FROM 'Client'
+        AND (query_start < now() - make_interval(secs => $2) OR wait_event = 'relation')";
 
 /// The beginnings of the codes of errors that pass, or that another host may not have: a lost
 /// connection, a demoted primary, a deadlock, no memory, a lock, a shutdown, a failing system.

@@ -36,6 +36,9 @@ const CRASH_MARGIN_MS: u64 = 1_250;
 /// would have missed those nodes, and written that to the log.
 const UNREPORTED_MARGIN_MS: u64 = 3_000;
 
+/// The least silence of a lost node. A write that the store holds up keeps a node from its heartbeats for less.
+const MIN_SILENCE_MS: u64 = 3_000;
+
 /// The time that a node gets, after a start or a freeze, to learn whether others carried on.
 const SETTLING_MS: u64 = 3_000;
 
@@ -56,8 +59,7 @@ pub(super) fn incidents(
     for gap in gaps(observations).into_iter().rev() {
         let mut incident = parts.take(gap);
         if blockages::explains(observations, gap) {
-            // The heartbeats of a node that waits for the store come late.
-            incident.absences.retain(absences::is_confirmed);
+            incident.absences.retain(|absence| !blockages::is_only_waiting(absence));
         }
         let outage = measure(observations, gap, &incident.absences, now_ms);
         incident.cause = outage_cause(observations, &incident, outage);

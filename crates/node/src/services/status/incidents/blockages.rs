@@ -1,6 +1,8 @@
 //! Finds the times in which the store answered, but took no writes.
 
-use super::{HEARTBEAT_MARGIN_MS, listed};
+use everview_sync::wire::{AbsenceReason, NodeAbsence};
+
+use super::{HEARTBEAT_MARGIN_MS, MIN_SILENCE_MS, absences, listed};
 use crate::platform::metrics::{Fact, IntervalSet, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;
 use crate::services::status::recorder::no_writes;
@@ -32,6 +34,8 @@ pub(in crate::services::status) fn discard_false_proofs(observations: &mut Obser
         all.add(blockage.interval);
     }
     for &TimeInterval { from_ms, to_ms } in all.all() {
+        // The store failed before it was found to, so the last heartbeat before that proves nothing either.
+        let from_ms = from_ms.saturating_sub(HEARTBEAT_MARGIN_MS / 2);
         // After another outage, a node reaches the store a moment before it finds that blocked.
         let just_before = TimeInterval::new(from_ms.saturating_sub(HEARTBEAT_MARGIN_MS), from_ms);
         let proofs = observations.of(&Fact::Up).overlapping(just_before).iter();
@@ -47,6 +51,13 @@ pub(in crate::services::status) fn discard_false_proofs(observations: &mut Obser
 pub(super) fn explains(observations: &Observations, gap: TimeInterval) -> bool {
     let start = TimeInterval::new(gap.from_ms, gap.to_ms.min(gap.from_ms + 2 * MAX_GAP_MS));
     during(observations, start).next().is_some()
+}
+
+/// Returns true if a node's silence during a blockage is no more than its wait for the store.
+pub(super) fn is_only_waiting(absence: &NodeAbsence) -> bool {
+    let is_short = absence.back_ms.is_some_and(|ms| ms < absence.last_heard_ms + MIN_SILENCE_MS);
+    let has_run = matches!(absence.reason, AbsenceReason::Unknown | AbsenceReason::CutOff);
+    (has_run && is_short) || !absences::is_confirmed(absence)
 }
 
 /// Names the replicas for which the store waited within a gap, if it waited for one.

@@ -320,7 +320,7 @@ fn a_store_that_waits_for_its_replica_is_one_incident_whatever_the_heartbeats_sa
     });
 
     let cause = "The log took no writes; its replica 10.0.0.2 did not answer";
-    assert_eq!(stories(&observations, 40_000), [format!("12000 {cause}: 19500 to 20000")]);
+    assert_eq!(stories(&observations, 40_000), [format!("11750 {cause}: 19750 to 20250")]);
     assert_eq!(analysed(&observations, 40_000)[0].absences, []);
 }
 
@@ -334,9 +334,24 @@ fn a_locked_table_blames_neither_a_replica_nor_the_node_that_is_late_just_now() 
         _ => vec![heard("A")],
     });
 
-    assert_eq!(stories(&observations, 20_000), ["12000 The log took no writes: 7500 to 8000"]);
+    assert_eq!(stories(&observations, 20_000), ["11750 The log took no writes: 7750 to 8250"]);
     let incident = &analysed(&observations, 20_000)[0];
     assert!(incident.absences.is_empty() && incident.outage.unwrap().is_ongoing);
+}
+
+#[test]
+fn a_node_whose_write_hung_before_anybody_knew_why_was_not_absent() {
+    let mut observations = Observations::default();
+    run(&mut observations, "A", 100..=200, |now_ms| match now_ms {
+        ..=12_000 | 18_000.. => writing(&["A"]),
+        12_001..13_400 => Vec::new(),
+        _ => vec![heard("A")],
+    });
+    observations.add(Fact::CutOff { node: "A".into() }, TimeInterval::new(12_000, 13_300));
+    observations.add(blocked("A", None), TimeInterval::new(12_250, 17_900));
+
+    assert_eq!(stories(&observations, 20_000), ["12000 The log took no writes: 5500 to 6000"]);
+    assert_eq!(analysed(&observations, 20_000)[0].absences, []);
 }
 
 #[test]
@@ -352,7 +367,7 @@ fn a_zone_that_is_lost_with_the_replica_is_named_with_it() {
     });
 
     let cause = "The log took no writes; zone b was lost; its replica db2 did not answer";
-    assert_eq!(stories(&observations, 30_000), [format!("12000 {cause}: 7500 to 8000")]);
+    assert_eq!(stories(&observations, 30_000), [format!("11750 {cause}: 7750 to 8250")]);
 }
 
 #[test]

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use everview_sync::wire::{AbsenceReason, Incident, NodeAbsence};
 
+use super::MIN_SILENCE_MS;
 use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;
-
-/// The least silence of a lost node. A write that the store holds up keeps a node from its heartbeats for less.
-const MIN_SILENCE_MS: u64 = 3_000;
 
 /// Returns the zones of which all nodes were lost, while a node elsewhere was not.
 pub(super) fn lost(observations: &Observations, incident: &Incident, now_ms: u64) -> Vec<String> {
