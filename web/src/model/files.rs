@@ -22,6 +22,12 @@ pub(crate) fn log_name(first: &str, count: usize) -> String {
     }
 }
 
+/// Returns true if a log has the name of a file, or that name with the number of a second workspace.
+pub(crate) fn is_named_after(log: &str, file: &str) -> bool {
+    let number = || log.strip_prefix(file)?.strip_prefix(" (")?.strip_suffix(')');
+    log == file || number().is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
 /// Returns the field of a mapping's time, and that of its time of day if it has one.
 pub(crate) fn time_columns(
     mapping: &Mapping,

@@ -21,8 +21,9 @@ impl Store {
         let Some(first) = files.first() else { return };
         let name = name.unwrap_or_else(|| files::log_name(&first.name(), files.len()));
         // A link to a file that this browser lacks leads to its place once that file is opened.
-        let file = Some(SourceLink::File(name.clone()));
-        let awaited = self.sharing().missed.get_value().filter(|link| link.route.source == file);
+        let awaited = self.sharing().missed.get_value().filter(|link| {
+            matches!(&link.route.source, Some(SourceLink::File(log)) if files::is_named_after(log, &name))
+        });
         if let Some(link) = &awaited {
             self.route.set(link.route.clone());
         }
@@ -124,6 +125,7 @@ impl Store {
     pub(super) fn forget_place(self, source: &Source) {
         self.is_playing.set(false);
         self.sharing().comparison.set(None);
+        self.sharing().is_borrowed.set_value(false);
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
         self.travel().tour.update(|tour| {

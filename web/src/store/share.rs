@@ -31,6 +31,9 @@ pub(crate) struct Sharing {
     next: StoredValue<Option<Place>>,
     /// The text with which this browser signs the URLs in its address bar.
     secret: StoredValue<String>,
+    /// True if the views are those of somebody's link, which the browser does not store. The URL is
+    /// not signed then, so that a reload shows them again.
+    pub(super) is_borrowed: StoredValue<bool>,
     /// The comparison with the sender's digests, until the user dismisses it.
     pub(crate) comparison: RwSignal<Option<Comparison>>,
 }
@@ -49,6 +52,7 @@ impl Default for Sharing {
             missed: StoredValue::default(),
             next: StoredValue::default(),
             secret: StoredValue::new(secret),
+            is_borrowed: StoredValue::new(false),
             comparison: RwSignal::default(),
         }
     }
@@ -79,10 +83,11 @@ impl Store {
 
     /// Returns the place for the address bar. A link stays there until it is shown, so that a reload tries it again.
     pub(super) fn place_in_address_bar(self) -> Place {
-        let Sharing { wanted, missed, secret, .. } = self.sharing();
+        let Sharing { wanted, missed, secret, is_borrowed, .. } = self.sharing();
         let is_open = self.session.with(Option::is_some);
         let Some(link) = wanted.get().or_else(|| missed.get_value().filter(|_| !is_open)) else {
-            return secret.with_value(|secret| self.place().signed(secret));
+            let place = self.place();
+            return if is_borrowed.get_value() { place } else { place.signed(&secret.get_value()) };
         };
         // Meanwhile, the route follows the playhead and the fork of what is open.
         let route = Route { at: link.route.at, fork: link.route.fork, ..self.route.get() };
@@ -123,6 +128,8 @@ impl Store {
                 // Another opening has replaced it.
                 _ => return,
             };
+            let is_foreign = place.signature.is_none() && !place.setup.is_empty();
+            self.sharing().is_borrowed.set_value(is_foreign && untrack(|| self.goes_on()));
             self.sharing().wanted.set(None);
             self.show_shared(place, None);
         });

@@ -81,6 +81,8 @@ pub(super) struct FileOpener {
     series: Option<FileSeries>,
     /// The workspace of its name, once that is looked up.
     workspace: Option<Workspace>,
+    /// The source that it becomes, unless that is the one of its name.
+    opened_as: Option<Source>,
     /// True if the user wants to confirm the mapping even if the workspace has one that fits.
     asks_mapping: bool,
     /// The views that come with the file. Without them, some are proposed.
@@ -209,6 +211,7 @@ impl FileOpener {
             begun: now,
             series: None,
             workspace: None,
+            opened_as: None,
             asks_mapping: false,
             own_views: None,
         }

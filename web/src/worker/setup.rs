@@ -12,6 +12,7 @@ use flate2::Compression;
 use flate2::read::{ZlibDecoder, ZlibEncoder};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::workspace::Workspace;
 use crate::model::share::{bytes_from_text, text_from_bytes};
 
 #[cfg(test)]
@@ -43,6 +44,28 @@ pub(super) struct Setup {
 pub(super) struct DamagedSetup;
 
 impl Setup {
+    /// Returns it as the workspace of a file.
+    pub(super) fn to_workspace(&self) -> Workspace {
+        let text = self.definitions.clone().unwrap_or_default();
+        Workspace {
+            mappings: self.mappings.clone(),
+            ..Workspace::of_file(text, self.boards.clone())
+        }
+    }
+
+    /// Returns true if it reads a file as a workspace does. Without mappings, any reading will do.
+    pub(super) fn has_mappings_of(&self, workspace: &Workspace) -> bool {
+        self.mappings.is_empty() || self.mappings == workspace.mappings
+    }
+
+    /// Returns true if it would replace nothing in the workspace of a file.
+    pub(super) fn leaves_intact(&self, workspace: &Workspace) -> bool {
+        let own = workspace.definitions.as_ref().map(|own| &own.text);
+        self.has_mappings_of(workspace)
+            && (own.is_none() || own == self.definitions.as_ref())
+            && (workspace.boards.is_empty() || workspace.boards == self.boards)
+    }
+
     /// Returns the text for a URL, which is empty for an empty setup.
     pub(super) fn to_text(&self) -> io::Result<String> {
         let mut packed = Vec::new();

@@ -9,6 +9,7 @@
 mod cipher;
 mod database;
 mod inquiry;
+mod links;
 mod port;
 mod receive;
 mod record_store;
@@ -232,6 +233,10 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
         shell.port.send(WorkerMessage::Update(Update::Opening(Some(state))));
+        let linked = shell.session.borrow().linked_setup().cloned();
+        if let Some(setup) = linked {
+            return links::reopen(&shell, number, &name, &setup).await;
+        }
         let workspace = workspaces::read(&saved_session::source_named(name.clone())).await;
         match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
@@ -432,6 +437,10 @@ pub(super) fn show_opening(shell: &Shell) {
 /// Reads a file to its end, or until the user has to confirm its mapping.
 async fn read(shell: Rc<Shell>, mut task: OpenTask) {
     *shell.arriving.borrow_mut() = Some(task.clone());
+    let linked = shell.session.borrow().linked_setup().cloned();
+    if let Some(setup) = linked.filter(|_| !task.opening.borrow().has_workspace()) {
+        links::prepare(&task.opening, &setup).await;
+    }
     if !task.opening.borrow().has_workspace() {
         let source = task.opening.borrow().source();
         let workspace = workspaces::read(&source).await.unwrap_or_default();
@@ -525,7 +534,8 @@ fn show_file(shell: &Rc<Shell>, opened: OpenedLog) {
 
 /// Sorts the open file, which was read to its end, and finds its bookmarks.
 fn settle_file(shell: &Rc<Shell>) {
-    if *shell.sorts_files.borrow() {
+    let sorts_linked = shell.session.borrow().linked_setup().map(|setup| !setup.keeps_order);
+    if sorts_linked.unwrap_or(*shell.sorts_files.borrow()) {
         with(shell, Session::sort_file);
     }
     with(shell, Session::note_file_events);

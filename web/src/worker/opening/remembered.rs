@@ -10,7 +10,13 @@ use crate::worker::workspace::Workspace;
 impl FileOpener {
     /// Returns the source that the file becomes.
     pub(in crate::worker) fn source(&self) -> Source {
-        Source::File { name: self.log_name().into(), url: self.url.clone() }
+        let named = || Source::File { name: self.log_name().into(), url: self.url.clone() };
+        self.opened_as.clone().unwrap_or_else(named)
+    }
+
+    /// Lets the file become another source. Its events stay the same.
+    pub(in crate::worker) fn open_as(&mut self, source: Source) {
+        self.opened_as = Some(source);
     }
 
     /// Gives the file a workspace, before it is read.

@@ -68,6 +68,7 @@ impl FileOpener {
         let series = self.series.take();
         *self = Self {
             workspace: self.workspace.take(),
+            opened_as: self.opened_as.take(),
             asks_mapping: self.asks_mapping,
             bytes: self.bytes,
             series,

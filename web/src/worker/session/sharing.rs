@@ -4,9 +4,7 @@
 //! that its what-if and its position need, and is answered with the fork to show.
 
 use everview_core::ForkPlan;
-use everview_protocol::session::{
-    Absence, ExpectedLink, Reply, SeenDigest, Source, Update, WorkerMessage,
-};
+use everview_protocol::session::{Absence, ExpectedLink, Reply, SeenDigest, Update, WorkerMessage};
 
 use super::followed::FollowedServer;
 use super::page::PageCopy;
@@ -100,14 +98,24 @@ impl Session {
             return Setup::default();
         }
         let is_file = !self.source.goes_on();
-        let is_server = matches!(self.source, Source::Server { .. });
         Setup {
-            mappings: Vec::new(),
+            mappings: self.workspace().mappings.clone(),
             keeps_order: is_file && self.fork_set.root().log().disorder().is_some(),
             // The views that are proposed for a file depend on the release, so they travel too.
-            definitions: is_file.then(|| self.definitions.clone()),
-            boards: if is_server { String::new() } else { self.boards_text().to_owned() },
+            definitions: (is_file || self.workspace().definitions.is_some())
+                .then(|| self.definitions.clone()),
+            boards: self.workspace().boards.clone(),
             forks: self.fork_set.lineage(),
+        }
+    }
+
+    /// Returns the setup with which somebody else's link wants a file to be opened.
+    pub(in crate::worker) fn linked_setup(&self) -> Option<&Setup> {
+        match self.sharing.link.as_ref()? {
+            PendingLink { setup: Ok(setup), is_own: false, .. } if setup.definitions.is_some() => {
+                Some(setup)
+            }
+            _ => None,
         }
     }
 
@@ -134,6 +142,7 @@ impl Session {
         let is_simulating = self.simulate_towards(&mut link, is_due);
         if link.stage == LinkStage::Loading && !is_simulating && self.has_events_for(&link) {
             link.stage = LinkStage::Building;
+            self.show_views_of(&link);
         }
         if link.stage == LinkStage::Building && !self.is_building() {
             let reply = self.show_what_if(link.setup);
@@ -168,6 +177,20 @@ impl Session {
         !matches!(self.mode, SessionMode::Arriving)
             && self.mode.server().is_none_or(FollowedServer::is_complete)
             && !(is_loading && link.needs_log())
+            && (!self.source.goes_on() || self.is_workspace_synced())
+    }
+
+    /// Begins to build the views of a link. A file was opened with them.
+    fn show_views_of(&mut self, link: &PendingLink) {
+        if let Ok(setup) = &link.setup
+            && !link.is_own
+            && self.source.goes_on()
+        {
+            // Views are defined only while the log itself is shown.
+            self.show_fork(None);
+            self.borrow_workspace(setup.definitions.clone(), setup.boards.clone());
+        }
+        self.apply_workspace();
     }
 
     /// Shows the what-if of a link, or the log itself if it has none.
@@ -213,10 +236,11 @@ impl Session {
         let state = self.state();
         let at = (!state.is_following).then_some(state.position);
         let route = Route { source: None, at, fork: state.fork, ..route.into() };
+        let boards = self.boards_text().to_owned();
         let content = CapsuleContent {
             source: &self.source,
             definitions: &self.definitions,
-            boards: self.boards_text(),
+            boards: &boards,
             place: Place { seen: Some(SeenDigest::of(&state)), ..route.into() },
         };
         let capsule = make_capsule(&content, &mut self.fork_set);

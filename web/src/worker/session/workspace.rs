@@ -29,6 +29,8 @@ pub(super) struct OpenWorkspace {
     /// True if the engine may have other definitions than the workspace.
     is_unapplied: bool,
     due: DueSync,
+    /// True if the browser has answered the last change that was taken.
+    is_answered: bool,
     /// The time of the last change that was taken, in milliseconds since 1970.
     synced_ms: i64,
     keeping: Keeping,
@@ -75,6 +77,27 @@ impl Session {
         self.workspace.given = given.into();
         self.workspace.applying = None;
         self.workspace.is_unapplied = true;
+    }
+
+    /// Returns true once the stored workspace is read, and has every change of this tab.
+    pub(super) fn is_workspace_synced(&self) -> bool {
+        self.workspace.is_answered && self.workspace.due != DueSync::Changed
+    }
+
+    /// Shows the views and boards of a link in place of the person's, for a source that goes on.
+    /// Nothing is stored until the person makes a change, which adds them to the stored ones.
+    pub(super) fn borrow_workspace(&mut self, definitions: Option<String>, boards: String) {
+        let workspace = &mut self.workspace;
+        let text = definitions.unwrap_or_else(|| workspace.given.clone());
+        let own = &mut workspace.own;
+        if text == own.definitions_for(&workspace.given, &mut Vec::new()) && boards == own.boards {
+            return;
+        }
+        workspace.base = Workspace { bookmarks: own.bookmarks.clone(), ..Workspace::default() };
+        own.definitions = OwnDefinitions::new(&self.source, &workspace.given, text);
+        own.boards = boards;
+        workspace.boards_version += 1;
+        workspace.is_unapplied = true;
     }
 
     /// Notes that the source's new definitions are about to be built. The person's views follow them.
@@ -257,6 +280,7 @@ impl Session {
             DueSync::Changed => workspace.keeping = Keeping::Writing,
         }
         workspace.synced_ms = now_ms;
+        workspace.is_answered = false;
         Some(self.workspace_change())
     }
 
@@ -270,6 +294,7 @@ impl Session {
         self.notify(notices);
         let is_open = change.source == self.source;
         let workspace = &mut self.workspace;
+        workspace.is_answered |= is_open;
         match stored {
             Err(reason) if change.base != change.own && (!is_open || self.source.goes_on()) => {
                 // No badge shows this failure.

@@ -48,3 +48,23 @@ fn a_text_that_is_cut_short_is_never_another_setup() {
         assert!(read == Err(DamagedSetup) || read.as_ref() == Ok(&setup), "{length}");
     }
 }
+
+#[test]
+fn a_setup_joins_only_a_workspace_in_which_it_replaces_nothing() {
+    let mapping = |subject: &str| ChosenMapping {
+        mapping: Mapping { subject: Some(subject.into()), ..Mapping::default() },
+        times: None,
+    };
+    let mappings = vec![mapping("region")];
+    let setup = Setup { mappings, definitions: Some("# sent".into()), ..Setup::default() };
+    let same = setup.to_workspace();
+    assert!(setup.leaves_intact(&same));
+    assert!(setup.leaves_intact(&Workspace { definitions: None, ..same.clone() }));
+    for own in [
+        Workspace { mappings: vec![mapping("clerk")], ..same.clone() },
+        Workspace { boards: r#"[{"name":"Mine","tiles":[]}]"#.into(), ..same.clone() },
+        Workspace { mappings: same.mappings, ..Workspace::of_file("# mine".into(), String::new()) },
+    ] {
+        assert!(!setup.leaves_intact(&own), "{own:?}");
+    }
+}

@@ -141,7 +141,8 @@ fn delete(
 /// Shows a file with its workspace. If that does not fit, the file waits, and nothing is replaced.
 pub(super) fn show_if_fitting(shell: &Rc<Shell>, mut opened: OpenedLog, name: String) {
     let problems = opened.workspace.try_on(&mut opened.engine);
-    if problems.is_empty() {
+    // The views of a link are compared by their digest instead.
+    if problems.is_empty() || shell.session.borrow().linked_setup().is_some() {
         return show_file(shell, opened);
     }
     shell.port.send(WorkerMessage::Update(Update::Misfit(MisfitQuestion { name, problems })));

@@ -16,6 +16,10 @@ fn link_after(session: &mut Session, what_ifs: &[WhatIf]) -> ExpectedLink {
 }
 
 fn follow(session: &mut Session, link: &ExpectedLink) -> Reply {
+    if let Some(change) = session.take_workspace_change(0) {
+        let stored = change.apply(None, &mut Vec::new());
+        session.receive_workspace(change, Ok(stored), &[]);
+    }
     session.handle(9, Request::Expect(Some(link.clone())));
     while session.work(&mut || false) {}
     session.handle(1, Request::Seek { position: link.position.unwrap() });
@@ -64,4 +68,21 @@ fn a_simulation_goes_on_until_it_has_the_events_of_a_link() {
 
     assert_eq!(follow(&mut receiver, &link), Reply::Place(Some(1)));
     assert_eq!(receiver.state().digest, sender.state().digest);
+}
+
+#[test]
+fn the_views_of_a_link_to_a_simulation_are_shown_and_not_stored() {
+    let views =
+        |name: &str| format!("[views.{name}]\nkey = \"type\"\non.\"*\".add = {{ n = \"1\" }}\n");
+    let [mut sender, mut receiver] = ["sent", "mine"].map(|name| {
+        let mut session = simulated(3);
+        session.handle(1, Request::Define { text: views(name) });
+        while session.work(&mut || false) {}
+        session
+    });
+    let link = link_after(&mut sender, &[WhatIf::Without { position: 1 }]);
+
+    assert_eq!(follow(&mut receiver, &link), Reply::Place(Some(1)));
+    assert_eq!(receiver.state().digest, sender.state().digest);
+    assert!(receiver.take_workspace_change(60_000).is_none());
 }
