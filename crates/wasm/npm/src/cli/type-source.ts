@@ -73,8 +73,10 @@ export function moduleTypeSource(app: App, path: string, out: string): TypeSourc
 
 async function get(node: string, name: string): Promise<string> {
   const [url, token] = [`${node.replace(/\/+$/, "")}/${name}`, process.env.EVERVIEW_TOKEN];
-  // `fetch` would fail on a character such as `€`. Once it is encoded, the node refuses the key.
-  const headers: Record<string, string> = token ? { authorization: `Bearer ${encodeURI(token.trim())}` } : {};
+  // `fetch` would fail on a character such as `€`. With `?` instead, the node refuses the key.
+  const headers: Record<string, string> = token
+    ? { authorization: `Bearer ${token.trim().replace(/[^ -~]/g, "?")}` }
+    : {};
   const response = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((error) => {
     throw new Error(`${url} cannot be reached: ${error.cause?.message || error.message}`);
   });

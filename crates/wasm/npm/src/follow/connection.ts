@@ -10,6 +10,7 @@ import {
   type FollowerStep,
   type KeptEvents,
   lastPanic,
+  requireKey,
 } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import type { LiveState, Outcome } from "../exports.js";
@@ -194,6 +195,7 @@ export class Connection {
 
   /** Queues a command, and shows the `expected` events or those of its decider. */
   async send({ command, expected, time }: OutgoingCommand, control: SendControl): Promise<Outcome> {
+    requireKey(`${command?.key}`);
     if (`${new URLSearchParams({ [command.type]: command.stream })}`.length > MAX_QUERY_BYTES) {
       throw invalid("at most 32,000 bytes in a URL", "stream", "more");
     }

@@ -91,8 +91,8 @@ export async function* streamRows(
   const given = Object.entries(all).flatMap(([name, value]) =>
     value === undefined || value === null ? [] : [[name, `${value}`]],
   );
-  // `fetch` would fail on a character such as `€`, as it does without a network. Once it is encoded, the node refuses it.
-  const login = token && { authorization: `Bearer ${encodeURI(token.trim())}` };
+  // `fetch` would fail on a character such as `€`, as it does without a network. With `?` instead, the node refuses it.
+  const login = token && { authorization: `Bearer ${token.trim().replace(/[^ -~]/g, "?")}` };
   const headers = { "last-event-id": `${after}`, ...login };
   try {
     const url = `${node}/views/${encodeURIComponent(`${view}`)}/changes?${new URLSearchParams(given)}`;
