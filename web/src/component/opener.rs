@@ -33,7 +33,7 @@ pub(crate) fn Opener(
     let server = RwSignal::new("http://127.0.0.1:4300".to_owned());
     let seed = RwSignal::new("42".to_owned());
     let asks_mapping = RwSignal::new(false);
-    let ask_mapping = move |asks| {
+    let set_asking = move |asks| {
         asks_mapping.set(asks);
         on_ask_mapping.run(asks);
     };
@@ -87,7 +87,7 @@ pub(crate) fn Opener(
                         <input
                             type="checkbox"
                             prop:checked=asks_mapping
-                            on:change:target=move |event| ask_mapping(event.target().checked())
+                            on:change:target=move |event| set_asking(event.target().checked())
                         />
                         "Choose the fields again"
                     </label>

@@ -91,10 +91,9 @@ pub(super) struct FileOpener {
 
 /// The definitions and boards that come with a file.
 pub(super) struct OwnViews {
-    /// The definitions that the source gives. The engine may have those of the workspace.
     pub(super) definitions: String,
-    /// The work that it opens with, which is merged into the stored workspace.
-    pub(super) workspace: Workspace,
+    /// The boards as JSON; empty if there are none.
+    pub(super) boards: String,
 }
 
 struct ActiveRead {
@@ -179,9 +178,10 @@ pub(super) enum OpeningError {
 pub(super) struct OpenedLog {
     pub(super) source: Source,
     pub(super) engine: Engine,
+    /// The definitions that the source gives. The engine may have those of the workspace.
     pub(super) definitions: String,
-    /// The boards as JSON; empty if there are none.
-    pub(super) boards: String,
+    /// The work that it opens with, which is merged into the stored workspace.
+    pub(super) workspace: Workspace,
     /// The plans of its forks.
     pub(super) forks: Vec<(u64, ForkPlan)>,
     /// True if the browser keeps its events already.

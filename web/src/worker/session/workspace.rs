@@ -68,8 +68,14 @@ impl Session {
             }
             let left = std::mem::take(&mut self.workspace.left);
             let is_empty = own == Workspace::default();
+            // These were read from the browser, and a newer file changes them before its first save.
+            let base = Workspace {
+                bookmarks: own.bookmarks.clone(),
+                known_misfits: own.known_misfits.clone(),
+                ..Workspace::default()
+            };
             self.workspace =
-                OpenWorkspace { own, left, due: DueSync::Opened, ..OpenWorkspace::default() };
+                OpenWorkspace { own, base, left, due: DueSync::Opened, ..OpenWorkspace::default() };
             if !is_empty || matches!(source, Source::File { url: None, .. }) {
                 self.workspace.due = DueSync::Changed;
             }
@@ -110,8 +116,7 @@ impl Session {
     /// Begins to build the workspace's views, as soon as the engine is free. A view that cannot be
     /// defined is left out here, and stays in the workspace.
     pub(super) fn apply_workspace(&mut self) {
-        let is_free = self.building.is_none() && self.fork_set.current().is_none();
-        if !self.workspace.is_unapplied || !is_free || self.absence().is_some() {
+        if !self.workspace.is_unapplied || self.building.is_some() || self.absence().is_some() {
             return;
         }
         self.workspace.is_unapplied = false;

@@ -48,17 +48,24 @@ async fn open() -> Result<WorkspaceStore, RecordStoreError> {
 /// Returns the stored workspace of a source. If that cannot be read, the source opens without it,
 /// and its first save reports the reason.
 pub(super) async fn read(source: &Source) -> Option<Workspace> {
-    match async { open().await?.get(source).await }.await {
-        Ok(Some(record)) => Some(record.workspace),
-        Ok(None) | Err(_) => None,
-    }
+    try_read(source).await.unwrap_or_default()
+}
+
+async fn try_read(source: &Source) -> Result<Option<Workspace>, RecordStoreError> {
+    Ok(open().await?.get(source).await?.map(|record| record.workspace))
 }
 
 /// Returns a file of this name, or with a number after it, that has no workspace or a reusable one.
 pub(super) async fn free_name(name: &str, is_reusable: &dyn Fn(&Workspace) -> bool) -> Source {
     let mut source = Source::File { name: name.into(), url: None };
     let mut number = 1;
-    while read(&source).await.is_some_and(|stored| !is_reusable(&stored)) {
+    // A browser that reads no workspace at all replaces none either.
+    let is_taken = |found| match found {
+        Ok(Some(stored)) => !is_reusable(&stored),
+        Err(RecordStoreError::Workspace(_)) => true,
+        Ok(None) | Err(_) => false,
+    };
+    while is_taken(try_read(&source).await) {
         number += 1;
         source = Source::File { name: format!("{name} ({number})"), url: None };
     }

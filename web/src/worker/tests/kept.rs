@@ -58,8 +58,8 @@ fn cached_events_open_with_the_views_of_their_workspace() {
 
 #[test]
 fn a_session_of_the_last_release_has_its_views_and_board() {
-    let about = include_bytes!("../../../../tests/fixtures/released/9f67951a/about");
-    let events = include_bytes!("../../../../tests/fixtures/released/9f67951a/events");
+    let about = include_bytes!("../../../../tests/fixtures/released/26a20ce8/dashboard/about");
+    let events = include_bytes!("../../../../tests/fixtures/released/26a20ce8/dashboard/events");
     let workspace = Description::from_bytes(about).unwrap().workspace;
     assert_eq!(workspace.as_ref().unwrap().summary(), "4 views, 1 board");
     let mut session = Session::new();
@@ -104,6 +104,7 @@ fn a_newer_file_gets_the_views_and_its_bookmarks_stay_with_their_events() {
     assert_eq!(newer.workspace.try_on(&mut newer.engine), [""; 0]);
     session.open(newer);
     session.note_file_events();
+    save(&mut session, &mut stored);
     assert!(has_view(&session, "regions_seen"));
     assert_eq!(session.state().bookmarks, [Bookmark { position: 3, name: "here".into() }]);
 
