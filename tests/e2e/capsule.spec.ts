@@ -70,7 +70,7 @@ test("a small capsule is a link, which can be made with the keyboard alone", asy
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
   await page.getByTitle("Copy a link to exactly this place").focus();
   await page.keyboard.press("Enter");
-  await expect(page.getByText("Copied. The link leads to this place, but holds no events")).toBeVisible();
+  await expect(page.getByText("Copied. The link shows what you see to someone who has the same file")).toBeVisible();
   await page.getByRole("button", { name: "Make a capsule" }).focus();
   await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Copy a link with the events" }).focus();

@@ -56,7 +56,10 @@ impl Store {
         // The next user of this browser must not find the log.
         let forget =
             Request::Forget { name: self.server().or_else(own_server).unwrap_or_default() };
-        self.ask(forget, |_| drop(location().reload()));
+        self.ask(forget, move |_| {
+            self.hide_setup();
+            drop(location().reload());
+        });
     }
 }
 

@@ -19,7 +19,25 @@ pub(super) fn hash() -> String {
     location().hash().unwrap_or_default()
 }
 
+/// Writes the address bar. After a jump, the browser's Back returns to the text before.
+fn write_hash(text: &str, is_jump: bool) {
+    let written = window().history().and_then(|history| {
+        if is_jump {
+            history.push_state_with_url(&JsValue::NULL, "", Some(text))
+        } else {
+            history.replace_state_with_url(&JsValue::NULL, "", Some(text))
+        }
+    });
+    // If the browser refuses, the address bar keeps an older route of the same source.
+    drop(written);
+}
+
 impl Store {
+    /// Takes the setup out of the address bar, since a what-if may hold the data of events.
+    pub(super) fn hide_setup(self) {
+        write_hash(&Route { fork: None, ..self.route.get_untracked() }.to_string(), false);
+    }
+
     /// Changes the filter of the list of events.
     pub(crate) fn filter(self, change: impl FnOnce(&mut everview_protocol::session::Filter)) {
         self.route.update(|route| change(&mut route.filter));
@@ -62,16 +80,7 @@ impl Store {
         let text = untrack(|| self.place_in_address_bar()).to_string();
         if text != hash() {
             let is_jump = self.seeks.try_update_value(|seeks| std::mem::take(&mut seeks.is_jump));
-            let history = window().history();
-            let written = history.and_then(|history| {
-                if is_jump == Some(true) {
-                    history.push_state_with_url(&JsValue::NULL, "", Some(&text))
-                } else {
-                    history.replace_state_with_url(&JsValue::NULL, "", Some(&text))
-                }
-            });
-            // If the browser refuses, the address bar keeps an older route of the same source.
-            drop(written);
+            write_hash(&text, is_jump == Some(true));
             known.set_value(hash());
         }
     }

@@ -40,12 +40,11 @@ pub(crate) struct Sharing {
 
 impl Default for Sharing {
     fn default() -> Self {
-        let secret = LocalStorage::get(SECRET).unwrap_or_else(|_| {
-            let secret = js_sys::Math::random().to_bits().to_string();
-            // A browser that stores nothing has no workspace that its own URLs could hide.
-            drop(LocalStorage::set(SECRET, &secret));
-            secret
-        });
+        let fresh = js_sys::Math::random().to_bits().to_string();
+        let stored = LocalStorage::get(SECRET)
+            .or_else(|_| LocalStorage::set(SECRET, &fresh).map(|()| fresh.clone()));
+        // Without storage, the secret lasts as long as the page.
+        let secret = stored.unwrap_or(fresh);
         Self {
             setup: RwSignal::default(),
             wanted: RwSignal::default(),

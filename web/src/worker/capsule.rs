@@ -50,14 +50,16 @@ pub(super) fn make_capsule(
     let is_kept = matches!(content.source, Source::File { url: None, .. });
     (has_events || is_kept).then(|| {
         let place = content.place.to_string();
+        let mut fields = fields_of_route(&content.place.route);
+        let texts = CapsuleTexts { boards: content.boards, place: Some(&place) };
+        fields.breakpoints.extend(texts.to_entries());
         let capsule = Capsule {
             name: name.clone(),
             events,
             definitions: content.definitions.into(),
             proof: Capsule::proof(engine, DIGESTS),
-            breakpoints: CapsuleTexts { boards: content.boards, place: Some(&place) }.to_entries(),
             forks,
-            ..Capsule::default()
+            ..fields
         };
         SharedCapsule { name: format!("{name}.everview"), bytes: capsule.to_bytes(), has_events }
     })
@@ -98,6 +100,19 @@ fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {
     }
     let common = engine.head().min(capsule.head()).get();
     Verdict::Diverged { after: common, at: common + 1, reason }
+}
+
+/// Returns a capsule with the parts of a route that have fields of their own, which every release reads.
+fn fields_of_route(route: &Route) -> Capsule {
+    let bookmarks = route.bookmarks.iter().map(|it| (Position::new(it.position), it.name.clone()));
+    let breakpoints = route.breakpoints.iter().filter(|it| !it.view.is_empty());
+    Capsule {
+        position: route.at.map(Position::new),
+        marks: [route.marks.a, route.marks.b].map(|mark| mark.map(Position::new)),
+        bookmarks: bookmarks.collect(),
+        breakpoints: breakpoints.map(|it| (it.view.clone(), it.condition.clone())).collect(),
+        ..Capsule::default()
+    }
 }
 
 /// Returns the route of a capsule that has no text of a place.

@@ -79,14 +79,11 @@ fn a_capsule_is_opened_as_it_was_made() {
 
 #[test]
 fn a_capsule_without_the_text_of_a_place_opens_at_its_fields() {
-    let (capsule, events) = read(&made(&mut file(&orders(30)), ""));
-    let capsule = Capsule {
-        position: Some(Position::new(7)),
-        marks: [Some(Position::new(2)), None],
-        bookmarks: vec![(Position::new(5), "here".into())],
-        breakpoints: vec![("orders".into(), "total".into()), (String::new(), "[]".into())],
-        ..capsule
-    };
+    let mut session = file(&orders(30));
+    reply(&mut session, Request::Seek { position: 7 });
+    let route = "#/views?a=2&bookmark=5:here&break=orders:total";
+    let (mut capsule, events) = read(&made(&mut session, route));
+    capsule.breakpoints.pop();
     let (_, told) = uncapsule(capsule, &events).unwrap();
     assert_eq!(told.place, "#/?at=7&a=2&bookmark=5:here&break=orders:total");
 }
