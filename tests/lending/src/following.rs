@@ -202,6 +202,10 @@ fn bad_commands_bad_events_and_a_missing_token_are_told() {
 
     let nameless = wait(ann.dispatch(Command::named("A1", "..", &1)));
     assert!(matches!(&nameless, Err(Error::Node(it)) if it.code == "argument-invalid"));
+    let unsendable = wait(ann.dispatch(Command::named("A1", "Book", &1).key("5€")));
+    assert!(matches!(unsendable, Err(Error::Key(_))));
+    let stranger = Everview::follow(url(&node)).token("ab€").start().unwrap();
+    assert!(wait(stranger.ready()).unwrap_err().to_string().contains("character at place 3"));
     let refused = wait(ann.dispatch(book("A1", "ann")));
     assert!(matches!(&refused, Err(Error::Node(it)) if it.code == "command-breaks-view"));
     let event =

@@ -93,6 +93,18 @@ test("`onQueued` is called offline, once a command shows and is stored, and not 
   await assert.rejects((await page()).send("Post", "c", {}, invalidKey), { code: "argument-invalid" });
 });
 
+test("a key or token that no header can carry is refused at once", async (context) => {
+  const { site, page } = await open(context);
+  const db = await page();
+  const post = ["Post", "a", { title: "", tags: [] }];
+  await assert.rejects(db.send(...post, { key: "5€" }), { code: "argument-invalid", message: /character at place 2/ });
+  assert.equal((await db.send(...post)).status, "accepted");
+
+  const stranger = await Everview.open();
+  context.after(() => stranger.close());
+  await assert.rejects(stranger.follow(site.network.url, { token: "ab€" }), /character at place 3/);
+});
+
 test("with `expect`, a command is queued although the page's decider would reject it", async (context) => {
   const { site, page, app } = await open(context);
   const db = await page({ app });
