@@ -4,6 +4,7 @@ use everview_protocol::board::Unit;
 use everview_protocol::session::{CauseRow, RowChange, VersionCell};
 use leptos::prelude::*;
 
+use crate::model::changes::fields_line;
 use crate::model::format::position;
 use crate::model::inspected::column_title;
 use crate::model::unit::{cell, cell_change};
@@ -76,11 +77,14 @@ fn changed(
         |text: &str| zone.readable(&unit.map_or_else(|| text.to_owned(), |unit| cell(text, unit)));
     let before = changed.before.as_deref();
     let by = before.zip(unit).and_then(|(before, unit)| cell_change(before, &changed.text, unit));
-    let before = before.map(|before| format!("{} → ", text(before))).unwrap_or_default();
+    let values = fields_line(before, &changed.text).unwrap_or_else(|| {
+        let before = before.map(|before| format!("{} → ", text(before))).unwrap_or_default();
+        before + &text(&changed.text)
+    });
     view! {
         <span class="step-cell" class:step-explained=is_explained>
             <span class="step-about">{column_title(&changed.column).to_owned()}</span> " "
-            <span class="step-values">{before + &text(&changed.text)}</span> " "
+            <span class="step-values">{values}</span> " "
             {by.filter(|_| is_explained).map(|by| view! { <span class="step-amount">{by} " "</span> })}
         </span>
     }

@@ -1,7 +1,6 @@
 //! Says what an event did to the views.
 
 use everview_protocol::inquiry::changes::{ChangeReason, EventChanges, ViewChanges};
-use everview_protocol::session::DiffCell;
 
 use super::column::EMPTY;
 use super::difference::{FieldDifference, differing_fields};
@@ -81,11 +80,19 @@ pub(crate) const fn same_ending(left_out: &[String]) -> &'static str {
 
 /// Returns the fields that have changed within a cell that holds an object or a list, such as the state of
 /// a reducer. Any other cell has none.
-pub(crate) fn changed_fields(cell: &DiffCell) -> Vec<FieldDifference> {
-    let Some(before) = &cell.before else { return Vec::new() };
-    let mut fields = differing_fields(before, &cell.text);
+pub(crate) fn changed_fields(before: Option<&str>, after: &str) -> Vec<FieldDifference> {
+    let mut fields = before.map(|before| differing_fields(before, after)).unwrap_or_default();
     fields.retain(|field| !field.path.is_empty());
     fields
+}
+
+/// Returns the same fields in one line, if there are any.
+pub(crate) fn fields_line(before: Option<&str>, after: &str) -> Option<String> {
+    let words = |FieldDifference { path, before, after }| {
+        format!("{path} {} → {}", side_text(before.as_deref()), side_text(after.as_deref()))
+    };
+    let fields: Vec<String> = changed_fields(before, after).into_iter().map(words).collect();
+    (!fields.is_empty()).then(|| fields.join(" · "))
 }
 
 /// Returns one side of a field as it is shown.

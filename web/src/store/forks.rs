@@ -48,19 +48,22 @@ impl Store {
         self.send(Request::Discard { fork });
     }
 
-    /// Shows the difference between the current fork and its parent, in the open or first view.
+    /// Shows the difference between the current fork and its parent: in the open view, or else in the first
+    /// one that differs.
     pub(crate) fn compare_fork_set(self) {
-        let first = self.session.with_untracked(|session| {
-            session.as_ref().and_then(|open| open.views.first()).map(|view| view.name.clone())
-        });
-        self.route.update(|route| {
-            if !matches!(route.page, Page::View(_))
-                && let Some(name) = first
-            {
-                *route = route.on(Page::View(name));
-            }
-            route.marks = Marks::default();
-            route.is_diff = true;
+        self.with_differing_views(move |views| {
+            let first = views.into_iter().next().or_else(|| {
+                self.session.with_untracked(|open| Some(open.as_ref()?.views.first()?.name.clone()))
+            });
+            self.route.update(|route| {
+                if !matches!(route.page, Page::View(_))
+                    && let Some(name) = first
+                {
+                    *route = route.on(Page::View(name));
+                }
+                route.marks = Marks::default();
+                route.is_diff = true;
+            });
         });
     }
 }

@@ -10,7 +10,7 @@ use everview_core::{
 };
 use everview_protocol::session::{ForkState, WhatIf};
 
-use renumbering::{Branches, position_columns};
+use renumbering::{Branches, HeldPositions};
 
 /// The source of events that were added to a fork.
 const SOURCE: &str = "/what-if";
@@ -292,16 +292,16 @@ impl ForkSet {
         let before = before(&fork.plan, position);
         let parting = fork.parting().min(position);
         let edits = fork.plan.edits.clone();
-        let columns = position_columns(&fork.engine, view);
+        let held = HeldPositions::of(&fork.engine, view);
         let trunk = self.trunk.as_mut().unwrap_or(&mut self.root);
-        if columns.is_empty() {
+        let Some(held) = held else {
             return Some(self.forks.diff(trunk, view, (parent, before), (Some(number), position)));
-        }
+        };
         let mut since_parting =
             |side, to| self.forks.diff(trunk, view, (side, parting), (side, to));
         Some(since_parting(parent, before).and_then(|parent| {
             let fork = since_parting(Some(number), position)?;
-            Ok(renumbering::compare(Branches { parent, fork }, &edits, &columns))
+            Ok(renumbering::compare(Branches { parent, fork }, &edits, &held))
         }))
     }
 }

@@ -185,7 +185,7 @@ fn table(view: &str, page: &DiffPage, store: Store, zone: Zone) -> impl IntoView
                 RowChange::Changed => "",
                 RowChange::Removed => "removed ",
             };
-            let fields = changed_fields(cell);
+            let fields = changed_fields(cell.before.as_deref(), &cell.text);
             let content = if fields.is_empty() {
                 view! { {before} <a href=Signal::derive(why) title="Why?">{value}</a> }.into_any()
             } else {

@@ -8,9 +8,8 @@ use leptos::prelude::*;
 use super::selection::{VisibleRows, cursor};
 use super::{grid_columns, widen};
 use crate::component::grid::{ColumnSorting, Grid, GridColumn, GridRow, GridRows};
-use crate::model::changes::{changed_fields, side_text};
+use crate::model::changes::fields_line;
 use crate::model::column::{ColumnFormat, KeyedCell};
-use crate::model::difference::FieldDifference;
 use crate::model::format::{fork_name, grouped, position};
 use crate::reactive::{When, react};
 use crate::store::Store;
@@ -173,12 +172,10 @@ fn grid_rows(page: &DiffPage, zone: Zone) -> GridRows {
 
 fn cell_text(cell: &DiffCell, format: &ColumnFormat, zone: Zone) -> String {
     let shown = |text: &str| zone.readable(&format.text(text));
-    let fields = changed_fields(cell);
-    let field = |FieldDifference { path, before, after }: &FieldDifference| {
-        format!("{path} {} ▸ {}", side_text(before.as_deref()), side_text(after.as_deref()))
-    };
+    if let Some(fields) = fields_line(cell.before.as_deref(), &cell.text) {
+        return fields;
+    }
     match &cell.before {
-        Some(_) if !fields.is_empty() => fields.iter().map(field).collect::<Vec<_>>().join(" · "),
         Some(before) => format!("{} ▸ {}", shown(before), shown(&cell.text)),
         None => shown(&cell.text),
     }

@@ -11,21 +11,35 @@ use everview_core::{Delta, Diff, Edit, Engine, Row, Value, ViewDefinition};
 /// The expression for the position of an event, and the name of the key column that it makes.
 const POSITION: &str = "position";
 
-/// Returns the indices of a view's columns that hold the position of an event.
-pub(super) fn position_columns(engine: &Engine, view: &str) -> Vec<usize> {
-    let basis = engine.basis(&[view]);
-    let mut names = Vec::new();
-    for source in basis.names() {
-        let Some(ViewDefinition::Table(table)) = engine.definitions().view(source) else {
-            continue;
-        };
-        names.extend(table.key.iter().map(|key| key.trim()).filter(|key| *key == POSITION));
-        let writes = table.on.iter().flat_map(|(_, it)| [&it.set, &it.max, &it.min]).flatten();
-        names.extend(writes.filter(|(_, sql)| sql.trim() == POSITION).map(|(name, _)| &**name));
+/// The places where a view holds the positions of events.
+pub(super) struct HeldPositions {
+    /// The indices of such columns.
+    columns: Vec<usize>,
+    /// True if they may be in a key that no column shows, as in `SELECT amount FROM records`.
+    is_key_hidden: bool,
+}
+
+impl HeldPositions {
+    /// Returns none if the view holds no positions.
+    pub(super) fn of(engine: &Engine, name: &str) -> Option<Self> {
+        let basis = engine.basis(&[name]);
+        let mut names = Vec::new();
+        for source in basis.names() {
+            let Some(ViewDefinition::Table(table)) = engine.definitions().view(source) else {
+                continue;
+            };
+            names.extend(table.key.iter().map(|key| key.trim()).filter(|key| *key == POSITION));
+            let writes = table.on.iter().flat_map(|(_, it)| [&it.set, &it.max, &it.min]).flatten();
+            names.extend(writes.filter(|(_, sql)| sql.trim() == POSITION).map(|(name, _)| &**name));
+        }
+        let view = engine.view(name)?;
+        let columns = view.columns().iter().enumerate();
+        let columns: Vec<usize> =
+            columns.filter(|(_, name)| names.contains(&name.as_str())).map(|it| it.0).collect();
+        let is_key_hidden =
+            view.is_derived() && view.key_columns() == 0 && names.contains(&POSITION);
+        (is_key_hidden || !columns.is_empty()).then_some(Self { columns, is_key_hidden })
     }
-    let Some(view) = engine.view(view) else { return Vec::new() };
-    let columns = view.columns().iter().enumerate();
-    columns.filter(|(_, name)| names.contains(&name.as_str())).map(|(index, _)| index).collect()
 }
 
 /// The changes of a view on both sides since they parted.
@@ -35,7 +49,8 @@ pub(super) struct Branches {
 }
 
 /// Returns the rows that differ in more than the renumbering by `edits`. Each side keeps its own positions.
-pub(super) fn compare(branches: Branches, edits: &[Edit], columns: &[usize]) -> Diff {
+pub(super) fn compare(branches: Branches, edits: &[Edit], held: &HeldPositions) -> Diff {
+    let columns = &held.columns;
     let Branches { parent, fork } = branches;
     let keys = position_keys(&fork.deltas, columns);
     let undone = |it: Delta| Delta { key: it.key, before: it.after, after: it.before };
@@ -50,8 +65,28 @@ pub(super) fn compare(branches: Branches, edits: &[Edit], columns: &[usize]) -> 
         let after = delta.after.as_ref().map(|row| in_parent(row, columns, edits));
         Delta { after, ..delta.clone() }.columns().next().is_some()
     };
-    let deltas = rows.into_values().filter(differs).collect();
+    let mut deltas = rows.into_values().filter(differs).collect();
+    if held.is_key_hidden && keys.is_empty() {
+        cancel_moved(&mut deltas);
+    }
     Diff { from: parent.to, to: fork.to, columns: fork.columns, deltas }
+}
+
+/// Leaves out the rows that are gone at one key, and have come at another.
+fn cancel_moved(deltas: &mut Vec<Delta>) {
+    let mut gone = BTreeMap::<Row, Vec<usize>>::new();
+    for (index, delta) in deltas.iter().enumerate().rev() {
+        if let Some(row) = &delta.before {
+            gone.entry(Row::clone(row)).or_default().push(index);
+        }
+    }
+    for index in 0..deltas.len() {
+        if let Some(from) = deltas[index].after.as_ref().and_then(|row| gone.get_mut(row)?.pop()) {
+            deltas[from].before = None;
+            deltas[index].after = None;
+        }
+    }
+    deltas.retain(|delta| delta.before.is_some() || delta.after.is_some());
 }
 
 /// Returns the parts of the key that are one of these columns. A derived view does not declare its key.

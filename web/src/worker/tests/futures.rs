@@ -157,6 +157,8 @@ key = "position"
 on."*".set = { kind = "type", region = "data.region" }
 [views.placed]
 sql = "SELECT position, region FROM records WHERE kind = 'OrderPlaced'"
+[views.regions]
+sql = "SELECT region FROM records WHERE kind = 'OrderPlaced'"
 [views.latest]
 key = "subject"
 on."*".set = { last = "position" }
@@ -168,9 +170,13 @@ on."*".set = { last = "position" }
         data: "{}".into(),
     };
     for (what, views, counts) in [
-        (WhatIf::Without { position: 5 }, &["placed", "records"][..], (0, 0, 1)),
-        (added, &["latest", "placed", "records"], (1, 0, 0)),
-        (WhatIf::Changed { position: 5, data: "{}".into() }, &["placed", "records"], (0, 1, 0)),
+        (WhatIf::Without { position: 5 }, &["placed", "records", "regions"][..], (0, 0, 1)),
+        (added, &["latest", "placed", "records", "regions"], (1, 0, 0)),
+        (
+            WhatIf::Changed { position: 5, data: "{}".into() },
+            &["placed", "records", "regions"],
+            (0, 1, 0),
+        ),
     ] {
         let mut session = file(&orders(300));
         session.handle(1, Request::Define { text: text.into() });
