@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
-import { Bank, inPackage, never } from "../backend/bank.mjs";
+import { Bank, inPackage, never, newKeep } from "../backend/bank.mjs";
 import { until } from "../network.mjs";
 import { event, Server } from "../server.mjs";
 
@@ -31,6 +31,9 @@ const views = {
 };
 
 const deposit = (subject, cents) => ({ type: "Deposited", subject, data: { cents } });
+
+const sendDeposit = (db, cents) =>
+  db.send("Deposit", "ann", { cents }, { key: `key${cents}`, expect: { type: "Deposited", data: { cents } } });
 
 /** Keeps the messages of a page as the dashboard would. */
 class Reader {
@@ -70,6 +73,13 @@ class Reader {
 
   send(message) {
     this.#port.postMessage(JSON.stringify(message));
+  }
+
+  /** Asks for a position, and waits until the page shows it. */
+  async seek(position) {
+    await until(() => this.state);
+    this.send({ type: "seek", position, moves: this.state.moves });
+    await until(() => this.state.position === position);
   }
 
   /** Waits until its events have these amounts. */
@@ -132,12 +142,10 @@ test("predictions move behind a backend's events, and go with a rejection or a w
   const db = await Everview.open({ views });
   await db.follow(bank);
   const reader = new Reader(context, db);
-  const send = (cents) =>
-    db.send("Deposit", "ann", { cents }, { key: `key${cents}`, expect: { type: "Deposited", data: { cents } } });
 
-  await assert.rejects(send(-5));
+  await assert.rejects(sendDeposit(db, -5));
   bank.aroundPush = never;
-  const withdrawn = assert.rejects(send(7), { code: "aborted" });
+  const withdrawn = assert.rejects(sendDeposit(db, 7), { code: "aborted" });
   await reader.has([1, 7]);
   bank.append(2);
   await reader.has([1, 2, 7]);
@@ -145,8 +153,12 @@ test("predictions move behind a backend's events, and go with a rejection or a w
   await until(() => reader.state.confirmed === 2);
   const { pending, rejected, connection } = reader.state;
   assert.deepEqual(
-    [pending.map(({ key, shownAs }) => [key, shownAs]), rejected.map(({ reason }) => reason), connection.node],
-    [[["key7", ["Deposited"]]], ["no amount"], "bank"],
+    [
+      pending.map(({ key, position, shownAs }) => [key, position, shownAs]),
+      rejected.map(({ reason }) => reason),
+      connection.node,
+    ],
+    [[["key7", 3, ["Deposited"]]], ["no amount"], "bank"],
   );
 
   for (const key of ["key7", "key-5"]) reader.send({ type: "withdraw", key });
@@ -182,6 +194,87 @@ test("the dashboard rewinds the live queries, until its link ends", async (conte
   assert.match(reader.state.queries[1].error, /missing/);
   reader.link.close();
   await until(() => live.rows.length === 2);
+});
+
+test("a held page refuses each write, also through a function that was bound before", async (context) => {
+  const db = await Everview.open({ views, local: true });
+  const add = db.add.bind(db);
+  for (const cents of [1, 2, 3]) await add(deposit("ann", cents));
+  await db.undo();
+  const reader = new Reader(context, db);
+  await reader.seek(1);
+
+  const held = { code: "held-in-past", message: /at event 1 of 2/ };
+  await assert.rejects(db.seek(-1), { code: "argument-invalid" });
+  const post = () => assert.fail("it was posted");
+  const writes = [
+    add(deposit("bob", 4)),
+    db.send("Deposit", "ann"),
+    db.send("Deposit", "ann", {}, { post }),
+    db.undo(),
+    db.redo(),
+    db.resend("any"),
+  ];
+  await Promise.all(writes.map((write) => assert.rejects(write, held)));
+  assert.equal(db.head, 2);
+  await db.export();
+
+  reader.send({ type: "leave" });
+  await until(() => db.isLive);
+  assert.equal(await db.redo(), true);
+});
+
+test("the page's own seek overrides a request, takes writes, and outlasts the link", async (context) => {
+  const db = await Everview.open({ views });
+  await db.add([1, 2, 3].map((cents) => deposit("ann", cents)));
+  const reader = new Reader(context, db);
+  await reader.seek(1);
+
+  await db.seek(2);
+  reader.send({ type: "seek", position: 0, moves: 1 });
+  await db.add(deposit("bob", 4));
+  reader.send({ type: "leave" });
+  await until(() => reader.link.isClosed);
+
+  assert.deepEqual([db.position, db.head], [2, 4]);
+});
+
+test("a hold ends when the later events are taken back", async (context) => {
+  const bank = new Bank([1]);
+  bank.aroundPush = never;
+  const db = await Everview.open({ views });
+  await db.follow(bank);
+  const reader = new Reader(context, db);
+  const withdrawn = assert.rejects(sendDeposit(db, 7), { code: "aborted" });
+  await reader.has([1, 7]);
+  await reader.seek(1);
+
+  await db.withdraw("key7");
+  await withdrawn;
+  await until(() => reader.state.position === undefined);
+  bank.aroundPush = (run) => run();
+  await sendDeposit(db, 8);
+  assert.deepEqual([db.position, db.head], [2, 2]);
+});
+
+test("a predicted event has the time of its command, also on the next visit", async (context) => {
+  const bank = new Bank([1]);
+  bank.aroundPush = never;
+  const keep = newKeep();
+  const first = await Everview.open({ views, keep });
+  await first.follow(bank);
+  const closed = assert.rejects(sendDeposit(first, 7), { code: "closed" });
+  await until(() => first.head === 2);
+  const [{ time }] = first.pending;
+  first.close();
+  await closed;
+  await until(() => Date.now() > time);
+
+  const db = await Everview.open({ views, keep });
+  await db.follow(bank);
+  const reader = new Reader(context, db);
+  await reader.has([1, 7]);
+  assert.equal(Date.parse(JSON.parse(reader.lines[1]).time), time);
 });
 
 test("a page without views of its own sends those of its node, and their next version", async (context) => {
