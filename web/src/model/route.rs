@@ -7,7 +7,7 @@
 use everview_protocol::session::{Filter, Sort, Source};
 
 use super::axis::AxisKind;
-pub(crate) use board::{BoardChoice, MeasureChoice, RangeChoice};
+pub(crate) use board::{BoardChoice, MeasureChoice, RangeChoice, SelectedFigure};
 pub(crate) use everview_protocol::session::Bookmark;
 
 mod board;
@@ -59,6 +59,8 @@ pub(crate) struct Route {
     pub(crate) refused: Option<u64>,
     /// The range, the filters and the measure of the boards.
     pub(crate) board: BoardChoice,
+    /// The figure of a board that the drawer explains.
+    pub(crate) figure: Option<SelectedFigure>,
 }
 
 /// The form in which a view is shown.
@@ -300,6 +302,7 @@ impl Route {
             route.sort = None;
             route.rows = String::new();
             route.selected = None;
+            route.figure = None;
             route.edited = None;
             route.refused = None;
         }

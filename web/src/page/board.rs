@@ -14,9 +14,7 @@ mod table;
 mod tile;
 mod why;
 
-use everview_protocol::board::{
-    BoardSpec, Outline, Period, TileAnswer, TileFigure, TileQuestion, TileSpec,
-};
+use everview_protocol::board::{BoardSpec, Outline, Period, TileAnswer, TileQuestion, TileSpec};
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
@@ -24,7 +22,7 @@ use web_sys::{Element, HtmlElement, KeyboardEvent};
 use crate::dom::{focus, on_window};
 use crate::model::board::layout::{TileArea, arrange};
 use crate::model::board::selector::MeasureSelector;
-use crate::model::route::BoardChoice;
+use crate::model::route::{BoardChoice, SelectedFigure};
 use crate::page::overview::Summary;
 use crate::reactive::{part, react};
 use crate::store::Store;
@@ -55,8 +53,8 @@ struct BoardState {
     draft: RwSignal<Option<TileSpec>>,
     /// The tile whose menu is open.
     menu: RwSignal<Option<usize>>,
-    /// The tile and the figure that the drawer explains.
-    asked: RwSignal<Option<(usize, TileFigure)>>,
+    /// The figure that the drawer explains, as the route has it.
+    asked: Memo<Option<SelectedFigure>>,
     /// The element that opened one of them, and gets the focus back.
     opener: StoredValue<Option<HtmlElement>, LocalStorage>,
     /// The boards before and after the last removal, and what was removed.
@@ -99,7 +97,7 @@ impl BoardState {
             contents: RwSignal::default(),
             draft,
             menu: RwSignal::new(None),
-            asked: RwSignal::new(None),
+            asked: Memo::new(move |_| store.route.with(|route| route.figure.clone())),
             opener: StoredValue::new_local(None),
             undo: RwSignal::new(None),
             dragged: RwSignal::new(None),
@@ -112,6 +110,13 @@ impl BoardState {
 
     fn zone(self) -> Zone {
         self.outside.get_value().1
+    }
+
+    /// Opens the drawer of a figure, or closes it.
+    fn select(self, figure: Option<SelectedFigure>) {
+        if self.asked.get_untracked() != figure {
+            self.store().route.update(|route| route.figure = figure);
+        }
     }
 
     /// Changes the board that is shown, and saves it.
@@ -162,7 +167,7 @@ impl BoardState {
     /// Moves a tile to another place. Its menu and the focus go with it.
     fn shift(self, from: usize, to: usize) {
         self.draft.set(None);
-        self.asked.set(None);
+        self.select(None);
         if from == to || untrack(|| self.count()) <= from.max(to) {
             return;
         }
@@ -182,12 +187,13 @@ impl BoardState {
     fn open_menu(self, index: Option<usize>) {
         self.opener.set_value(document().active_element().and_then(|it| it.dyn_into().ok()));
         self.draft.set(None);
-        self.asked.set(None);
+        self.select(None);
         self.menu.set(index);
     }
 
     fn close(self) {
-        let Some(index) = self.menu.get_untracked().or(self.asked.get_untracked().map(|it| it.0))
+        let Some(index) =
+            self.menu.get_untracked().or(self.asked.get_untracked().map(|it| it.tile))
         else {
             return;
         };

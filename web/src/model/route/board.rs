@@ -3,7 +3,7 @@
 use core::fmt;
 
 use everview_core::Timestamp;
-use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period};
+use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period, TileFigure};
 
 /// The choices of a board's reader.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -13,6 +13,43 @@ pub(crate) struct BoardChoice {
     pub(crate) filters: Vec<BoardFilter>,
     /// The measure of a proposed board; none for the one that is preselected.
     pub(crate) measure: Option<MeasureChoice>,
+}
+
+/// A figure of a tile. Its text is `0:all`, `0:group:north`, `0:column:1772668800000` or `0:cell:3:fare`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SelectedFigure {
+    /// The index of the tile.
+    pub(crate) tile: usize,
+    pub(crate) figure: TileFigure,
+}
+
+impl SelectedFigure {
+    pub(super) fn from_text(text: &str) -> Option<Self> {
+        let (tile, text) = text.split_once(':')?;
+        let figure = match text.split_once(':') {
+            None if text == "all" => TileFigure::Group(None),
+            Some(("group", name)) => TileFigure::Group(Some(name.into())),
+            Some(("column", start)) => TileFigure::Column(start.parse().ok()?),
+            Some(("cell", cell)) => {
+                let (row, column) = cell.split_once(':')?;
+                TileFigure::Cell { row: row.parse().ok()?, column: column.into() }
+            }
+            _ => return None,
+        };
+        Some(Self { tile: tile.parse().ok()?, figure })
+    }
+}
+
+impl fmt::Display for SelectedFigure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:", self.tile)?;
+        match &self.figure {
+            TileFigure::Group(Some(name)) => write!(f, "group:{name}"),
+            TileFigure::Column(start) => write!(f, "column:{start}"),
+            TileFigure::Cell { row, column } => write!(f, "cell:{row}:{column}"),
+            _ => f.write_str("all"),
+        }
+    }
 }
 
 /// A measure. Its text is `count`, `sum:fare` or `average:fare`.

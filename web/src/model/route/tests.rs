@@ -1,5 +1,5 @@
 use everview_core::Rng;
-use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period};
+use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period, TileFigure};
 
 use super::*;
 
@@ -29,6 +29,17 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
         _ => Some(MeasureChoice::Average(some_text(rng))),
     };
     BoardChoice { range, filters, measure }
+}
+
+fn some_figure(rng: &mut Rng) -> Option<SelectedFigure> {
+    let figure = match rng.below(5) {
+        0 => return None,
+        1 => TileFigure::Group(None),
+        2 => TileFigure::Group(Some(format!("a:{}", some_text(rng)))),
+        3 => TileFigure::Column(rng.next_u64().cast_signed()),
+        _ => TileFigure::Cell { row: 3, column: some_text(rng) },
+    };
+    Some(SelectedFigure { tile: usize::try_from(rng.below(20)).unwrap(), figure })
 }
 
 pub(crate) fn some_route(rng: &mut Rng) -> Route {
@@ -77,6 +88,7 @@ pub(crate) fn some_route(rng: &mut Rng) -> Route {
         page,
         selected,
         board: some_choice(rng),
+        figure: some_figure(rng),
         is_explained: rng.below(2) == 0,
         bookmarks,
         breakpoints,

@@ -6,8 +6,8 @@ use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
 
 use super::{
-    Bookmark, Breakpoint, ClusterSection, MeasureChoice, Page, RangeChoice, Route, SelectedRow,
-    SourceLink, ViewForm,
+    Bookmark, Breakpoint, ClusterSection, MeasureChoice, Page, RangeChoice, Route, SelectedFigure,
+    SelectedRow, SourceLink, ViewForm,
 };
 use crate::model::axis::AxisKind;
 
@@ -48,6 +48,7 @@ impl Route {
         for filter in &self.board.filters {
             add("where", Some(pair_text(&filter.column, &filter.value)));
         }
+        add("figure", self.figure.as_ref().map(ToString::to_string));
         add("fork", self.fork.map(|fork| fork.to_string()));
         add("a", self.marks.a.map(|at| at.to_string()));
         add("b", self.marks.b.map(|at| at.to_string()));
@@ -91,6 +92,7 @@ impl Route {
                     self.board.add_filter(BoardFilter::new(&decoded(column), value));
                 }
             }
+            "figure" => self.figure = SelectedFigure::from_text(&value),
             "fork" => self.fork = value.parse().ok(),
             "a" => self.marks.a = value.parse().ok(),
             "b" => self.marks.b = value.parse().ok(),

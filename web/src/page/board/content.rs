@@ -24,6 +24,7 @@ use crate::model::chart::lines::SparklineShape;
 use crate::model::chart::{Chart, LATE, LabelStyle};
 use crate::model::date::DAY_MS;
 use crate::model::format::grouped;
+use crate::model::route::SelectedFigure;
 use crate::model::unit::{amount, parts, rounded, rounded_column, words};
 use crate::zone::Zone;
 
@@ -103,13 +104,13 @@ impl Slot {
     }
 
     pub(super) fn explain(self, figure: TileFigure) {
-        let asked = Some((self.index, figure));
+        let asked = Some(SelectedFigure { tile: self.index, figure });
         if asked == self.board_state.asked.get_untracked() {
             return self.board_state.close();
         } else if self.board_state.draft.with_untracked(Option::is_none) {
             self.board_state.open_menu(None);
         }
-        self.board_state.asked.set(asked);
+        self.board_state.select(asked);
         focus_later("drawer");
     }
 
@@ -172,7 +173,7 @@ fn number(
     let (most, rest) =
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
     let is_open =
-        slot.board_state.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
+        slot.board_state.asked.with(|it| it.as_ref().is_some_and(|it| it.tile == slot.index));
     let delta = change(slot, tile, shown);
     let spark = SparklineShape::new(&line.points, earlier_points).map(|spark| {
         view! {

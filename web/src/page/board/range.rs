@@ -31,7 +31,7 @@ impl BoardState {
 
     pub(super) fn toggle_filter(self, filter: &BoardFilter) {
         // The figure in the drawer may be about to disappear, and another row to take its place.
-        self.asked.set(None);
+        self.select(None);
         self.choose(|choice| choice.toggle_filter(filter));
     }
 

@@ -10,6 +10,7 @@ use super::tile::{caption, heading};
 use crate::component::icon::Icon;
 use crate::component::why::Why;
 use crate::model::board::period_name;
+use crate::model::route::SelectedFigure;
 use crate::reactive::{When, part, react};
 use crate::store::{AskedFigure, SerialRequests, Store};
 
@@ -18,7 +19,7 @@ impl BoardState {
     pub(super) fn keep_asking(self) {
         let why = self.store().boards().why;
         let asked = Memo::new(move |_| {
-            let (index, figure) = self.asked.get()?;
+            let SelectedFigure { tile: index, figure } = self.asked.get()?;
             let tile = self.board.with(|board| board.as_ref()?.tiles.get(index).cloned())?;
             Some((self.contents.with(|all| all.of(&tile))?, tile, figure))
         });
