@@ -35,9 +35,21 @@ const FAULTS = {
     blocks: true,
     isSampled: true,
   },
-  "a replica that is cut off": {
+  "a replica that is cut off from its primary": {
     cause: ({ store }) => store.replication.cut(true),
     mend: ({ store }) => store.replication.cut(false),
+    story: /^The log took no writes; its replica 127\S+ did not answer$/,
+    blocks: true,
+  },
+  "a replica that answers nobody": {
+    cause(zones) {
+      zones.store.replication.cut(true);
+      for (const node of zones.nodes) zones.link(node, 1).cut(true);
+    },
+    mend(zones) {
+      zones.store.replication.cut(false);
+      for (const node of zones.nodes) zones.link(node, 1).cut(false);
+    },
     story: /^The log took no writes; its replica 127\S+ did not answer$/,
     blocks: true,
   },
@@ -156,7 +168,7 @@ for (const [name, { cause, mend, story, blocks, isSampled, isOutage = () => true
         const lost = zones.nodes.filter((it) => !running.includes(it)).map((it) => it.name);
         // A busy machine may really keep a node from running.
         const absent = absences.filter(({ reason }) => reason !== "frozen").map((it) => it.node);
-        assert.deepEqual(absent, lost, both);
+        assert.deepEqual(absent, lost, JSON.stringify({ absences, gap }));
         assert.equal(incidents.filter(({ at_ms }) => outage.from_ms <= at_ms && at_ms < mendingMs).length, 1, both);
       }
     });

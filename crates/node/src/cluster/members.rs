@@ -510,10 +510,10 @@ mod tests {
             (members.peer_states(at(ms))[0].state, is_free(&members, at(ms)))
         };
 
-        for ms in [500, 1_900, 3_000] {
+        for ms in [500, 2_900, 5_000] {
             assert_eq!(state_at(ms), (Liveness::Running, false));
         }
-        assert_eq!(state_at(3_400), (Liveness::Down, true));
+        assert_eq!(state_at(5_400), (Liveness::Down, true));
     }
 
     #[test]

@@ -9,7 +9,9 @@ use super::{ClusterMembers, timing};
 use crate::cluster::store::BlockedWrites;
 
 /// The longest silence of a node whose writes wait, and so also the longest time between two signs of a blockage.
-const WAITING_TIMEOUT: Duration = Duration::from_secs(3);
+/// Its write times out, its new connection waits for the silent replica, and its heartbeat queues behind a write on
+/// both sides. Each of these takes up to a second.
+const WAITING_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time after a blockage within which the nodes that waited have sent a heartbeat.
 const RECOVERY: Duration = Duration::from_secs(1);

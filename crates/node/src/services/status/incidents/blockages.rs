@@ -57,7 +57,7 @@ pub(super) fn explains(observations: &Observations, gap: TimeInterval) -> bool {
 pub(super) fn is_only_waiting(absence: &NodeAbsence) -> bool {
     let is_short = absence.back_ms.is_some_and(|ms| ms < absence.last_heard_ms + MIN_SILENCE_MS);
     let has_run = matches!(absence.reason, AbsenceReason::Unknown | AbsenceReason::CutOff);
-    (has_run && is_short) || !absences::is_confirmed(absence)
+    (has_run && (is_short || absence.noticed_by.is_none())) || !absences::is_confirmed(absence)
 }
 
 /// Names the replicas for which the store waited within a gap, if it waited for one.

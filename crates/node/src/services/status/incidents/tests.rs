@@ -34,7 +34,7 @@ fn run(
         let is_blocked = observations
             .during(TimeInterval::at(now_ms))
             .any(|it| matches!(it, Fact::Blocked { .. }));
-        let heartbeat_gap_ms = if is_blocked { 3_000 } else { MAX_GAP_MS };
+        let heartbeat_gap_ms = if is_blocked { 5_000 } else { MAX_GAP_MS };
         let sample = ClusterSample {
             now_ms,
             elapsed_ms: now_ms - pair[0],
@@ -344,10 +344,10 @@ fn a_node_whose_write_hung_before_anybody_knew_why_was_not_absent() {
     let mut observations = Observations::default();
     run(&mut observations, "A", 100..=200, |now_ms| match now_ms {
         ..=12_000 | 18_000.. => writing(&["A"]),
-        12_001..13_400 => Vec::new(),
+        12_001..15_400 => Vec::new(),
         _ => vec![heard("A")],
     });
-    observations.add(Fact::CutOff { node: "A".into() }, TimeInterval::new(12_000, 13_300));
+    observations.add(Fact::CutOff { node: "A".into() }, TimeInterval::new(12_000, 15_300));
     observations.add(blocked("A", None), TimeInterval::new(12_250, 17_900));
 
     assert_eq!(stories(&observations, 20_000), ["12000 The log took no writes: 5500 to 6000"]);
