@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { editor, goToView, openShop, source, test, visit } from "./dashboard.js";
+import { goToView, openShop, source, test, visit } from "./dashboard.js";
 import { dashboard, host } from "./host.mjs";
 
 test.use({ serviceWorkers: "allow" });
@@ -25,7 +25,7 @@ test("without a network, the dashboard opens with the kept session", async ({ pa
   await expect(page.locator("#view-digest")).toHaveText(digest ?? "");
   await expect(page.locator(".page")).toHaveCSS("display", "flex");
   await page.getByRole("link", { name: "Change this view" }).click();
-  await expect(editor(page)).toContainText("[views.orders]");
+  await expect(page.getByLabel("Definition of the view")).toContainText("[views.orders]");
 });
 
 /** Makes a new build from a built dashboard. Its page and its worker report the number of the build. */

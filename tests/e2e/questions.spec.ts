@@ -35,7 +35,7 @@ test("a view gets a filter, a second grouping and a name, and is kept in its ord
   expect(await violations(page)).toEqual([]);
 
   await page.getByLabel("Name of the view").fill("Records");
-  await expect(page.getByRole("button", { name: "Keep as “records 2”" })).toBeVisible();
+  await expect(page.getByRole("alert").filter({ hasText: "“records” is taken" })).toBeVisible();
   await page.getByLabel("Name of the view").fill("Cheap things");
   await page.getByRole("button", { name: "Keep as “cheap things”" }).click();
   await expect

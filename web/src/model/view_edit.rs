@@ -10,13 +10,14 @@ use everview_core::{DefineError, DefineProblem, Log};
 use everview_protocol::release::Mistake;
 use everview_protocol::session::{ViewEdit, ViewProblem};
 use everview_sync::definitions::{self, ViewRole};
+use serde::{Deserialize, Serialize};
 use toml_writer::{ToTomlKey as _, ToTomlValue as _};
 
 use super::view_text::statement::{Statement, statements};
 use super::view_text::{declaration_of, names_in, view_names, with_view};
 
 /// The name and the text of a view, as a person typed them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TypedView {
     /// The content of the field for the name.
     pub(crate) words: String,

@@ -14,9 +14,9 @@ use everview_protocol::session::ViewProblem;
 use leptos::prelude::*;
 
 use crate::model::release::spoken;
-use crate::model::route::Page;
+use crate::model::route::{Page, Route};
 use crate::model::view_edit::{self, TypedView};
-use crate::reactive::{When, part};
+use crate::reactive::{When, depend_on, part};
 use crate::store::Store;
 use choices::Choices;
 use result::PreviewPane;
@@ -27,9 +27,11 @@ use text::TextPane;
 pub(crate) fn BuildPage() -> impl IntoView {
     let store = expect_context::<Store>();
     // Another source has views of its own.
-    let subject = Memo::new(move |_| (store.source(), store.route.with(|it| it.edited.clone())));
+    let source = Memo::new(move |_| store.source());
+    let edited = Memo::new(move |_| store.route.with(|route| route.edited.clone()));
     part(move || {
-        let (_, replaces) = subject.get();
+        depend_on(source);
+        let replaces = edited.get();
         let building = untrack(|| ViewBuilder::begin(store, replaces));
         let content = move || match building.stage.get() {
             Stage::Loading => ().into_any(),
@@ -88,27 +90,29 @@ fn elsewhere(building: ViewBuilder) -> AnyView {
     let name = building.replaces.get_value().unwrap_or_default();
     let route = store.route.get_untracked();
     let title = format!("Change “{}”", spoken(&name));
-    let (reason, action, target) = match building.stage.get() {
-        Stage::OtherPart => (
+    let explain = |reason: &'static str, action: &'static str, target: Route| {
+        view! {
+            <div class="build-head"><h1 class="answer">{title}</h1></div>
+            <div class="build-elsewhere">
+                <p>{reason}</p>
+                <a class="button" href=target.to_string()>{action}</a>
+            </div>
+        }
+        .into_any()
+    };
+    match building.stage.get() {
+        Stage::OtherPart => explain(
             "This view follows from a table or a permission in the definitions.",
             "Edit the definitions",
             route.on_draft(&name),
         ),
-        _ if building.has_view(&name) => (
+        _ if building.has_view(&name) => explain(
             "This view lives in the application’s code, as a reducer or in Rust. Change it there.",
             "Back to its rows",
             route.on(Page::View(name)),
         ),
-        _ => ("There is no view of this name.", "All views", route.on(Page::Views)),
-    };
-    view! {
-        <div class="build-head"><h1 class="answer">{title}</h1></div>
-        <div class="build-elsewhere">
-            <p>{reason}</p>
-            <a class="button" href=target.to_string()>{action}</a>
-        </div>
+        _ => explain("There is no view of this name.", "All views", route.on(Page::Views)),
     }
-    .into_any()
 }
 
 /// Draws a sentence with spaces between its words. What was chosen is marked.

@@ -4,7 +4,9 @@
 use everview_protocol::release::Releases;
 use everview_protocol::session::{DraftRequest, Reply, Request, ViewEdit};
 use gloo::storage::{SessionStorage, Storage as _};
+use js_sys::Object;
 use leptos::prelude::*;
+use serde::Serialize;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
@@ -53,14 +55,7 @@ impl Store {
 
     /// Replaces or discards the draft.
     pub(crate) fn keep_draft(self, draft: Option<DraftText>) {
-        match (self.draft_key(), &draft) {
-            // If the browser stores nothing, the draft lasts until the page is closed.
-            (Some(key), Some(DraftText { text, base, reason })) => {
-                drop(SessionStorage::set(key, [text, base, reason]));
-            }
-            (Some(key), None) => SessionStorage::delete(key),
-            (None, _) => {}
-        }
+        hold(self.draft_key(), draft.as_ref().map(|it| [&it.text, &it.base, &it.reason]));
         self.editing().draft.set(draft);
     }
 
@@ -106,20 +101,28 @@ impl Store {
 
     /// Returns what was left in the builder, for a view that is changed or for a new one.
     pub(crate) fn typed_view(self, replaces: Option<&str>) -> Option<TypedView> {
-        let [words, text, default_name]: [String; 3] =
-            SessionStorage::get(self.typed_view_key(replaces)?).ok()?;
-        Some(TypedView { words, text, default_name })
+        SessionStorage::get(self.typed_view_key(replaces)?).ok()
     }
 
     /// Holds the content of the builder through a reload or a visit to another page, or forgets it.
     pub(crate) fn hold_typed_view(self, replaces: Option<&str>, typed: Option<&TypedView>) {
-        match (self.typed_view_key(replaces), typed) {
-            // If the browser stores nothing, the text lasts until the builder is left.
-            (Some(key), Some(TypedView { words, text, default_name })) => {
-                drop(SessionStorage::set(key, [words, text, default_name]));
-            }
-            (Some(key), None) => SessionStorage::delete(key),
-            (None, _) => {}
-        }
+        hold(self.typed_view_key(replaces), typed);
+    }
+
+    /// Deletes the draft and the builder's texts for the open source, so that the next user finds none.
+    pub(super) fn forget_drafts(self) {
+        let Some(prefix) = self.draft_key() else { return };
+        let keys =
+            Object::keys(&SessionStorage::raw()).into_iter().filter_map(|key| key.as_string());
+        keys.filter(|key| key.starts_with(&prefix)).for_each(SessionStorage::delete);
+    }
+}
+
+/// Writes a value to the tab's storage, or deletes it there.
+fn hold(key: Option<String>, value: Option<impl Serialize>) {
+    let Some(key) = key else { return };
+    let Some(value) = value else { return SessionStorage::delete(key) };
+    if let Err(error) = SessionStorage::set(key, value) {
+        leptos::logging::warn!("the text will not survive a reload: {error}");
     }
 }

@@ -26,6 +26,7 @@ impl Store {
                     "other tabs end their login only at their next request: {error}"
                 );
             }
+            self.forget_drafts();
             self.end_login();
         });
     }
@@ -36,6 +37,7 @@ impl Store {
             let is_logout = Reflect::get(event, &"key".into()).is_ok_and(|key| key == logout_key());
             let node = untrack(|| self.server().or_else(|| self.node()));
             if is_logout && node.is_some() && node == own_server() {
+                self.forget_drafts();
                 self.end_login();
             }
         });

@@ -38,6 +38,13 @@ pub(super) enum Failure {
     NotKept(String),
 }
 
+/// A text that was checked, and its failure.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct FailedEdit {
+    edit: ViewEdit,
+    failure: Failure,
+}
+
 /// The view that is being built.
 #[derive(Clone, Copy)]
 pub(super) struct ViewBuilder {
@@ -56,9 +63,9 @@ pub(super) struct ViewBuilder {
     definitions: StoredValue<String>,
     /// The latest rows. They stay while the text has a mistake.
     pub(super) preview: RwSignal<Option<ViewPreview>>,
-    /// The failure of the latest text that was checked, with that text.
-    failure: RwSignal<Option<(ViewEdit, Failure)>>,
-    pub(super) is_keeping: RwSignal<bool>,
+    /// The latest text that was checked, if it has failed.
+    failure: RwSignal<Option<FailedEdit>>,
+    is_keeping: RwSignal<bool>,
 }
 
 impl ViewBuilder {
@@ -229,14 +236,14 @@ impl ViewBuilder {
     }
 
     pub(super) fn failure(self) -> Option<Failure> {
-        self.failure.with(|it| Some(it.as_ref()?.1.clone()))
+        self.failure.with(|it| Some(it.as_ref()?.failure.clone()))
     }
 
     /// Returns false if the view is known to be wrong. One that was not checked yet can be kept,
     /// since keeping checks it.
     pub(super) fn can_keep(self) -> bool {
         let is_wrong = self.failure.with(
-            |failure| matches!(failure, Some((edit, Failure::Problem(_))) if *edit == self.edit()),
+            |failure| matches!(failure, Some(FailedEdit { edit, failure: Failure::Problem(_) }) if *edit == self.edit()),
         );
         !is_wrong && !self.is_keeping.get()
     }
@@ -283,7 +290,7 @@ impl ViewBuilder {
             Reply::Invalid(reason) => Some(Failure::NotKept(reason)),
             _ => return,
         };
-        let failure = failure.map(|failure| (edit, failure));
+        let failure = failure.map(|failure| FailedEdit { edit, failure });
         if self.failure.with_untracked(|known| *known != failure) {
             self.failure.set(failure);
         }

@@ -41,26 +41,22 @@ pub(super) fn TextPane(building: ViewBuilder) -> impl IntoView {
         let field = known.fields.iter().find(|field| field.path == path)?;
         let name = field_name(&path);
         Some(if field.present == field.sampled {
-            (true, format!("All {} events have a {name}.", grouped(known.count)))
+            check(Tone::Ok, format!("All {} events have a {name}.", grouped(known.count)))
         } else {
             let share = field.present * 100 / field.sampled.max(1);
-            (false, format!("Only {share} % of the events have a {name}."))
+            check(Tone::Warn, format!("Only {share} % of the events have a {name}."))
         })
     };
     let checks = move || {
         let mut checks = Vec::from_iter(field());
         if let (Some(preview), None) = (&*preview.read(), building.failure()) {
             checks.push(match preview.refused {
-                0 => (true, "No event was refused.".to_owned()),
-                count => (false, format!("{} refused.", counted(count, "event"))),
+                0 => check(Tone::Ok, "No event was refused.".to_owned()),
+                count => check(Tone::Warn, format!("{} refused.", counted(count, "event"))),
             });
-            checks.extend(preview.misspelt.iter().map(|words| (false, words.clone())));
+            checks.extend(preview.misspelt.iter().map(|words| check(Tone::Warn, words.clone())));
         }
-        let sign = |(is_good, words): (bool, String)| {
-            let tone = if is_good { Tone::Ok } else { Tone::Warn };
-            view! { <li><Badge tone=Signal::stored(tone) word=Signal::stored(words) /></li> }
-        };
-        checks.into_iter().map(sign).collect_view()
+        checks
     };
     let example = move || of_type().map(|known| indented(&known.example));
     let others = move || {
@@ -74,15 +70,12 @@ pub(super) fn TextPane(building: ViewBuilder) -> impl IntoView {
         };
         proposed.into_iter().filter(|one| Some(one) != current.as_ref()).map(other).collect_view()
     };
-    let (title, hint) = if has_choices {
-        ("The same, as text", "Change either side, or write a SELECT over your views.")
-    } else {
-        ("Its text", "A declaration, or a SELECT over your views.")
-    };
+    let title = if has_choices { "The same, as text" } else { "Its text" };
+    let hint = if has_choices { "Change either side" } else { "Change its declaration" };
     view! {
         <aside class="build-words" aria-label="The view as text">
             <h2>{title}</h2>
-            <p class="hint">{hint}</p>
+            <p class="hint">{hint}", or write a SELECT over your views."</p>
             <CodeEditor
                 label="Definition of the view, in TOML or SQL"
                 text=Signal::derive(move || building.typed.get().text)
@@ -105,4 +98,8 @@ pub(super) fn TextPane(building: ViewBuilder) -> impl IntoView {
             </When>
         </aside>
     }
+}
+
+fn check(tone: Tone, words: String) -> AnyView {
+    view! { <li><Badge tone=Signal::stored(tone) word=Signal::stored(words) /></li> }.into_any()
 }

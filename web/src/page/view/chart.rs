@@ -20,7 +20,7 @@ const MAX_GROUPS: usize = 7;
 
 /// Returns the chart of a view at the playhead. It draws the chosen column, or the one by which the
 /// rows are sorted.
-pub(in crate::page) fn drawn(
+pub(super) fn drawn(
     store: Store,
     name: Signal<String>,
     sort: Signal<Option<Sort>>,

@@ -120,7 +120,6 @@ fn futures_are_kept_and_follow_other_definitions() {
     let define = Request::Define {
         text: "[views.kinds]\nkey = \"type\"\non.\"*\".add = { events = \"1\" }".into(),
     };
-    assert!(matches!(reply(&mut session, define.clone()), Reply::Invalid(_)));
     let digest = session.state().digest;
     let about = session.take_unsaved().expect("there is a fork more").about;
     let mut again = Session::new();
@@ -129,9 +128,8 @@ fn futures_are_kept_and_follow_other_definitions() {
     reply(&mut again, Request::LookAt { fork: Some(1) });
     assert_eq!(again.state().digest, digest);
 
-    reply(&mut again, Request::LookAt { fork: None });
     assert_eq!(reply(&mut again, define), Reply::Done);
-    reply(&mut again, Request::LookAt { fork: Some(1) });
+    assert_eq!(again.state().fork, Some(1));
     assert_eq!(again.state().views[0].name, "kinds");
 }
 
