@@ -100,7 +100,7 @@ pub(crate) fn App() -> impl IntoView {
                     on_show=move |()| store.show_opening()
                     on_cancel=move |()| store.cancel_opening()
                 />
-                <Notice text=store.notice left_out=store.left_out />
+                <Notice text=store.notice warning=store.warning />
                 {part(move || store.crash.get().map(|message| view! { <Crash message=Signal::stored(message) /> }))}
                 <ConnectionBar />
                 <PageLinkBar />

@@ -43,7 +43,7 @@ use std::rc::Rc;
 use everview_protocol::session::{
     ClusterState, ConflictsState, ConnectionState, MappingQuestion, MisfitQuestion, Moment,
     OpeningState, Pace, PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery,
-    StudyState, Update,
+    StudyState, Update, Warning,
 };
 use leptos::prelude::*;
 
@@ -93,8 +93,8 @@ pub(crate) struct Store {
     pub(crate) misfit: RwSignal<Option<MisfitQuestion>>,
     /// The last problem, until the user dismisses it.
     pub(crate) notice: RwSignal<Option<String>>,
-    /// The sentences about the parts of the opened files that were left out.
-    pub(crate) left_out: RwSignal<Option<String>>,
+    /// The last warning, until the user dismisses it or opens another source.
+    pub(crate) warning: RwSignal<Option<Warning>>,
     /// The reason why the worker has ended, if it has.
     pub(crate) crash: RwSignal<Option<String>>,
     /// The position of the playhead, or the one to which it moves.
@@ -235,7 +235,7 @@ impl Store {
             mapping: RwSignal::new(None),
             misfit: RwSignal::new(None),
             notice: RwSignal::new(None),
-            left_out: RwSignal::new(None),
+            warning: RwSignal::new(None),
             crash: RwSignal::new(None),
             playhead: RwSignal::new(0),
             is_playing: RwSignal::new(false),
@@ -434,7 +434,7 @@ impl Store {
             }
             Update::OpeningFailed { name, reason, .. } => self.receive_failure(&name, &reason),
             Update::Notice(text) => self.notice.set(Some(text)),
-            Update::LeftOut(text) => self.left_out.set(Some(text)),
+            Update::Warning(warning) => self.warning.set(Some(warning)),
             Update::Setup(setup) => self.sharing().setup.set(setup),
             Update::Capsule(capsule) => self.receive_capsule(capsule),
             Update::Crashed { message } => self.crash.set(Some(message)),

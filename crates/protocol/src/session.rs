@@ -482,6 +482,15 @@ pub enum WorkerMessage {
     Update(Update),
 }
 
+/// A message for the user about something that has worked, but not as they may expect.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Warning {
+    /// Its label, such as `opened in part`.
+    pub word: String,
+    /// Its sentences.
+    pub text: String,
+}
+
 /// News from the worker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Update {
@@ -516,8 +525,8 @@ pub enum Update {
     },
     /// A problem for the user, as a sentence.
     Notice(String),
-    /// Several files were opened, but not all of their content. The sentences say what is missing.
-    LeftOut(String),
+    /// A message about something that has not failed.
+    Warning(Warning),
     /// The mapping, definitions, boards and what-if that are shown, as text for a link.
     Setup(String),
     /// A capsule was opened.

@@ -1,5 +1,6 @@
 //! An error or a warning that does not stop the page.
 
+use everview_protocol::session::Warning;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
@@ -10,27 +11,27 @@ use crate::reactive::part;
 pub(crate) fn Notice(
     /// The message about something that has failed, if there is one.
     text: RwSignal<Option<String>>,
-    /// The message about the parts of several files that were left out, if there is one.
-    left_out: RwSignal<Option<String>>,
+    warning: RwSignal<Option<Warning>>,
 ) -> impl IntoView {
-    let shown = move |text: RwSignal<Option<String>>, tone: Tone, word: &str| {
-        let word = word.to_owned();
-        text.get().map(|text_now| {
-            view! {
-                <div class="notice">
-                    <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
-                    <span class="notice-text">{text_now}</span>
-                    <button type="button" class="button" on:click=move |_| text.set(None)>
-                        "Dismiss"
-                    </button>
-                </div>
-            }
-        })
+    let failed = move || {
+        let dismiss = Callback::new(move |()| text.set(None));
+        text.get().map(|text| line(Tone::Crit, "failed".into(), text, dismiss))
     };
+    let warned = move || {
+        let dismiss = Callback::new(move |()| warning.set(None));
+        warning.get().map(|Warning { word, text }| line(Tone::Warn, word, text, dismiss))
+    };
+    view! { <div role="alert" class="notices">{part(failed)} {part(warned)}</div> }
+}
+
+fn line(tone: Tone, word: String, text: String, dismiss: Callback<()>) -> impl IntoView {
     view! {
-        <div role="alert" class="notices">
-            {part(move || shown(text, Tone::Crit, "failed"))}
-            {part(move || shown(left_out, Tone::Warn, "opened in part"))}
+        <div class="notice">
+            <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
+            <span class="notice-text">{text}</span>
+            <button type="button" class="button" on:click=move |_| dismiss.run(())>
+                "Dismiss"
+            </button>
         </div>
     }
 }

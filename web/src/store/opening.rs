@@ -103,7 +103,7 @@ impl Store {
 
     pub(super) fn begin_opening(self) {
         self.notice.set(None);
-        self.left_out.set(None);
+        self.warning.set(None);
         self.mapping.set(None);
         self.misfit.set(None);
         self.origin().is_stranded.set(false);

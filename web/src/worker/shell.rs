@@ -26,7 +26,8 @@ use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
-    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Source, Update, WorkerMessage,
+    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Source, Update, Warning,
+    WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -523,7 +524,8 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
         }
     }
     if let Some(losses) = opening.borrow().losses() {
-        shell.port.send(WorkerMessage::Update(Update::LeftOut(losses)));
+        let warning = Warning { word: "opened in part".into(), text: losses };
+        shell.port.send(WorkerMessage::Update(Update::Warning(warning)));
     }
 }
 
