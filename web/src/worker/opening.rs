@@ -21,6 +21,7 @@ use super::saved_session::ReadReport;
 use super::unpack::{UnpackError, Unpacker};
 use super::workspace::Workspace;
 use question::{is_cloud_events, question, refused_samples, unclear_time};
+use remembered::StoredMappingUse;
 use series::FileSeries;
 
 /// The bytes by which CloudEvents are recognised.
@@ -83,8 +84,7 @@ pub(super) struct FileOpener {
     workspace: Option<Workspace>,
     /// The source that it becomes, unless that is the one of its name.
     opened_as: Option<Source>,
-    /// True if the user wants to confirm the mapping even if the workspace has one that fits.
-    asks_mapping: bool,
+    stored_mapping: StoredMappingUse,
     /// The views that come with the file. Without them, some are proposed.
     own_views: Option<OwnViews>,
 }
@@ -212,7 +212,7 @@ impl FileOpener {
             series: None,
             workspace: None,
             opened_as: None,
-            asks_mapping: false,
+            stored_mapping: StoredMappingUse::Applied,
             own_views: None,
         }
     }

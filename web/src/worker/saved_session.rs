@@ -55,11 +55,6 @@ impl ReadReport {
     }
 }
 
-/// Returns boards as an entry among breakpoints, if there are any.
-fn entry_of(boards: &str) -> Option<(String, String)> {
-    (!boards.is_empty()).then(|| (BOARDS.into(), boards.into()))
-}
-
 /// The parts of a session that the browser has to keep.
 pub(super) struct SessionParts {
     /// Its name.

@@ -7,6 +7,14 @@ use super::{FileOpener, OpeningError, OpeningStep};
 use crate::model::files::time_columns;
 use crate::worker::workspace::Workspace;
 
+/// The use of a workspace's mapping that fits the file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StoredMappingUse {
+    Applied,
+    /// The user confirms or changes it.
+    Suggested,
+}
+
 impl FileOpener {
     /// Returns the source that the file becomes.
     pub(in crate::worker) fn source(&self) -> Source {
@@ -30,7 +38,7 @@ impl FileOpener {
 
     /// Lets the user confirm the mapping, even if the workspace has one that fits.
     pub(in crate::worker) const fn ask_for_mapping(&mut self) {
-        self.asks_mapping = true;
+        self.stored_mapping = StoredMappingUse::Suggested;
     }
 
     /// Returns the workspace, with the mappings by which the files were read.
@@ -64,7 +72,8 @@ impl FileOpener {
     pub(super) fn recall_mapping(&mut self) -> Result<OpeningStep, OpeningError> {
         let mut question = Box::new(self.question());
         let stored = self.workspace.as_ref().map(|it| it.mappings.clone()).unwrap_or_default();
-        let trusted = stored.iter().filter(|_| !self.asks_mapping).cloned();
+        let trusted =
+            stored.iter().filter(|_| self.stored_mapping == StoredMappingUse::Applied).cloned();
         let mut known = trusted.chain(self.confirmed_mappings());
         if let Some(fitting) = known.rfind(|it| adapted(&it.mapping, &question).lacking.is_empty())
         {

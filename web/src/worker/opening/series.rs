@@ -69,7 +69,7 @@ impl FileOpener {
         *self = Self {
             workspace: self.workspace.take(),
             opened_as: self.opened_as.take(),
-            asks_mapping: self.asks_mapping,
+            stored_mapping: self.stored_mapping,
             bytes: self.bytes,
             series,
             ..Self::new(name, None, self.total, self.begun)

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use everview_protocol::session::{
-    Bookmark, Keeping, Reply, Request, Source, Update, WorkerMessage,
+    Bookmark, Keeping, Reply, Request, Source, Update, Warning, WorkerMessage,
 };
 use everview_sync::definitions;
 
@@ -304,7 +304,8 @@ impl Session {
             Err(reason) if change.base != change.own && (!is_open || self.source.goes_on()) => {
                 // No badge shows this failure.
                 self.note_failure(change, &reason);
-                self.notify(&[format!("Your work is not saved in this browser: {reason}.")]);
+                let text = format!("Your work is not saved in this browser: {reason}.");
+                self.outbox.push(WorkerMessage::Update(Update::Notice(text)));
             }
             Err(reason) => self.note_failure(change, &reason),
             Ok(_) if !is_open => {}
@@ -356,7 +357,8 @@ impl Session {
 
     fn notify(&mut self, notices: &[String]) {
         if !notices.is_empty() {
-            self.outbox.push(WorkerMessage::Update(Update::Notice(notices.join(" "))));
+            let warning = Warning { word: "workspace".into(), text: notices.join(" ") };
+            self.outbox.push(WorkerMessage::Update(Update::Warning(warning)));
         }
     }
 }
