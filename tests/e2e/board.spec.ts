@@ -179,7 +179,7 @@ test("tiles are moved and removed by keys and by the pointer", async ({ page }) 
 
   await tile(page, "Revenue per order").getByRole("heading").dragTo(tile(page, "Revenue"));
   await expect(titles(page).first()).toHaveText("Revenue per order");
-  await expect(saved(page)).toHaveText("Saved with the file");
+  await expect(saved(page)).toHaveText("Saved in the workspace");
   await page.reload();
   await expect(titles(page).first()).toHaveText("Revenue per order");
 });

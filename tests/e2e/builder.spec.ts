@@ -184,6 +184,11 @@ test("a page gets a view over its reducer, which lives in its code", async ({ pa
   await keep(dashboard).click();
   await expect.poll(() => cells(dashboard)).toEqual([["a", "14"]]);
 
+  // Both changes are in the page's workspace.
+  await dashboard.reload();
+  await expect.poll(() => cells(dashboard), { timeout: 30_000 }).toEqual([["a", "14"]]);
+  await goToView(dashboard, "mine");
+
   await goToView(dashboard, "carts");
   await dashboard.getByRole("link", { name: "Change this view" }).click();
   await expect(dashboard.getByRole("main")).toContainText("This view lives in the application’s code");

@@ -122,6 +122,7 @@ test("a capsule without events opens over those that the browser keeps, and show
 
   await go(page, "Settings");
   await page.getByRole("button", { name: "Delete many.ndjson", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
   await expect(page.getByRole("button", { name: "Delete many.ndjson", exact: true })).toBeHidden();
   await pick(page, "many.everview", bytes);
   await expect(page.getByRole("alert")).toContainText("its events are not in it, but in many.ndjson");

@@ -157,6 +157,7 @@ test("a kept log goes with an erasure, another history and Delete", async ({ pag
 
   await page.goto(`${server.url}/#/settings`);
   await page.getByRole("button", { name: `Delete ${server.url}` }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
   await expect(page.getByText("Deleted from this browser")).toBeVisible();
   expect(await kept(page)).toEqual([]);
 });

@@ -48,7 +48,7 @@ test("a tile of one's own is on a saved board after five choices and a confirmat
   await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
   await menu.getByRole("button", { name: "Save on the board" }).click();
 
-  await expect(page.locator(".board-saved")).toHaveText("Saved with the file");
+  await expect(page.locator(".board-saved")).toHaveText("Saved in the workspace");
   const { clicks, keys } = await counted(page);
   expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(6);
   expect(keys).toBe(0);

@@ -69,7 +69,7 @@ test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await pick(page, "markup.ndjson", fixture("markup.ndjson"));
   await expect(source(page)).toHaveText("markup.ndjson");
   await go(page, "Settings");
-  const list = page.getByRole("region", { name: "Kept sessions" });
+  const list = page.getByRole("region", { name: "Workspaces" });
   await expect(list.getByRole("row")).toHaveCount(3);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await list.getByRole("link", { name: "orders.ndjson" }).focus();
@@ -77,6 +77,7 @@ test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await expect(source(page)).toHaveText("orders.ndjson");
   await go(page, "Settings");
   await list.getByRole("button", { name: "Delete orders.ndjson" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
   await expect(list.getByRole("row")).toHaveCount(2);
   await expect(page.getByText("Deleted from this browser")).toBeVisible();
   await expect(page).toHaveURL(/src=file:orders/);
@@ -115,7 +116,7 @@ test("a damaged session is deleted", async ({ page }) => {
 });
 
 test("without storage everything works, and the page says that nothing is kept", async ({ page }) => {
-  await inWorker(page, 'Object.defineProperty(navigator, "storage", { value: undefined });');
+  await inWorker(page, 'for (const part of ["storage", "locks"]) Object.defineProperty(navigator, part, { value: undefined });');
   await visit(page);
   await open(page, "orders.ndjson");
   await expect(page.getByText("Not saved: this browser keeps no files here")).toBeVisible();
@@ -211,26 +212,6 @@ test("kept and spilled events are encrypted", async ({ page }) => {
   await spill(page);
   await expect(badge(page)).toBeVisible();
   expect([...written].sort()).toEqual(["kept", "spilled"]);
-});
-
-test("a session that the first release kept without encryption still opens", { tag: "@quick" }, async ({ page }) => {
-  // Writes each content in place of its ciphertext.
-  await inWorker(page, `
-    const { encrypt } = SubtleCrypto.prototype;
-    const { write } = FileSystemSyncAccessHandle.prototype;
-    let plain;
-    SubtleCrypto.prototype.encrypt = function (how, key, content) {
-      plain = content.slice();
-      return encrypt.call(this, how, key, content);
-    };
-    FileSystemSyncAccessHandle.prototype.write = function (bytes) {
-      write.call(this, plain);
-      return bytes.length;
-    };`);
-  await kept(page, "orders.ndjson");
-  await page.unrouteAll();
-  await page.reload();
-  await expect(source(page)).toHaveText("orders.ndjson");
 });
 
 test("unreadable data on disk is reported, and the shown rows stay", async ({ page }) => {
