@@ -94,7 +94,7 @@ export function where(page: Page) {
 /** Opens a view by the list of views. */
 export async function goToView(page: Page, name: string): Promise<void> {
   await go(page, "Views");
-  await page.getByRole("main").getByRole("link", { name, exact: true }).click();
+  await page.getByRole("region", { name: "Views", exact: true }).getByRole("link", { name, exact: true }).click();
   await expect(page.locator("#view-digest")).toBeVisible();
 }
 

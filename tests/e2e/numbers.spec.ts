@@ -49,8 +49,7 @@ test("files that overlap add each event once, and one that is left out is no fai
   await expect(tiles(page).first()).toContainText(/Records.*600$/);
   await expect(page.getByRole("alert")).toContainText(/opened in part.*c\.pdf was left out/);
   await expect(page.getByRole("alert")).not.toContainText("failed");
-  await page.getByRole("button", { name: "1 notice" }).tap();
-  await expect(page.getByRole("dialog", { name: "Notices" })).toContainText("50 events dropped");
+  await expect(page.locator("#log-facts")).toContainText("50 repeated and counted once");
 });
 
 test("yen and dollars are totalled apart", { tag: "@quick" }, async ({ page }) => {
