@@ -60,7 +60,7 @@ pub(crate) struct Fields {
 }
 
 /// A stream with several open conflicts.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct StreamConflicts {
     pub(crate) stream: String,
     pub(crate) open: u64,
@@ -99,9 +99,9 @@ fn count(value: Json<'_>) -> Option<u64> {
     Some(value.as_i64()?.unsigned_abs())
 }
 
-/// Returns the conflicts of a response.
-pub(crate) fn read(response: Json<'_>) -> Vec<Conflict> {
-    member(response, "conflicts").elements().filter_map(Conflict::read).collect()
+/// Returns the conflicts of a response, or none if one of them cannot be read.
+pub(crate) fn read(response: &str) -> Option<Vec<Conflict>> {
+    Json::parse(response).ok()?.get("conflicts")?.elements().map(Conflict::read).collect()
 }
 
 /// Returns the streams of some conflicts that have several open ones, in the order of the conflicts.
@@ -142,7 +142,7 @@ impl Conflict {
             earlier: event(0, earlier_fields)?,
             later: event(1, later_fields)?,
             outcome: outcome(json, events.map(|event| text(event, "value").unwrap_or_default()))?,
-            rows: member(json, "rows").elements().filter_map(row).collect(),
+            rows: member(json, "rows").elements().map(row).collect::<Option<_>>()?,
             resolution: resolution(member(json, "resolved")),
             open_in_stream: count(member(json, "open_in_stream")).unwrap_or_default(),
         })

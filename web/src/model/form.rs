@@ -168,11 +168,6 @@ fn data(
     Ok(format!("{{{}}}", members.join(",")))
 }
 
-/// Returns the path of the value that a server's reason for an invalid command names.
-pub(crate) fn refused_path(reason: &str) -> Option<&str> {
-    Some(reason.split_once("field `")?.1.split_once("`: ")?.0)
-}
-
 /// Returns a server's refusal of the value at a path, with the field that has this value.
 pub(crate) fn refusal(fields: &[SchemaField], path: &str, reason: &str) -> InvalidInput {
     let has = |field: &&SchemaField| {

@@ -32,9 +32,9 @@ pub(crate) enum Login {
 pub(crate) enum NodeError {
     #[error("the node does not answer")]
     Unreachable,
-    /// The node answers with a problem.
+    /// The node answers with a problem. For an invalid command, `field` is the path of the value.
     #[error("{detail}")]
-    Refused { status: u16, code: String, detail: String },
+    Refused { status: u16, code: String, detail: String, field: Option<String> },
     #[error("the node's answer is not understood")]
     Unreadable,
 }
@@ -65,7 +65,8 @@ impl NodeResponse {
         let problem = JSON::parse(&self.text).ok();
         let field = |name: &str| Reflect::get(problem.as_ref()?, &name.into()).ok()?.as_string();
         let detail = field("detail").unwrap_or_else(|| format!("the node answers {status}"));
-        Err(NodeError::Refused { status, code: field("code").unwrap_or_default(), detail })
+        let code = field("code").unwrap_or_default();
+        Err(NodeError::Refused { status, code, detail, field: field("field") })
     }
 }
 

@@ -1,5 +1,3 @@
-use everview_core::json::Json;
-
 use super::{Conflict, StreamConflicts, read, streams_with_several};
 
 fn conflict(earlier: &str, later: &str) -> Conflict {
@@ -11,7 +9,13 @@ fn conflict(earlier: &str, later: &str) -> Conflict {
         event(earlier),
         event(later),
     );
-    read(Json::parse(&response).unwrap()).remove(0)
+    read(&response).unwrap().remove(0)
+}
+
+#[test]
+fn a_list_with_an_unreadable_conflict_is_not_taken_for_a_shorter_one() {
+    assert_eq!(read(r#"{"conflicts":[]}"#), Some(Vec::new()));
+    assert_eq!(read(r#"{"conflicts":[{"id":"1.1-2.2"}]}"#), None);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 use everview_protocol::session::KnownField;
 
-use super::{CommandDraft, InputKind, SchemaField, SendingKey, data, refusal, refused_path, shop};
+use super::{CommandDraft, InputKind, SchemaField, SendingKey, data, refusal, shop};
 
 fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
     let name = name.to_owned();
@@ -63,7 +63,7 @@ fn a_refusal_goes_to_the_field_that_has_its_path() {
         ("liner", None, "liner: no"),
     ] {
         let reason = format!("it cannot be read: field `{path}`: no");
-        let invalid = refusal(&fields, refused_path(&reason).unwrap(), &reason);
+        let invalid = refusal(&fields, path, &reason);
         assert_eq!((invalid.field.as_deref(), &*invalid.problem), (name, problem));
     }
 }

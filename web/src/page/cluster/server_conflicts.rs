@@ -2,7 +2,6 @@
 
 mod resolving;
 
-use everview_core::json::Json;
 use leptos::prelude::*;
 use serde::Deserialize;
 
@@ -13,7 +12,7 @@ use crate::model::conflict::{self, Conflict, ConflictEvent, Fields, ResultingRow
 use crate::model::format::{counted, grouped, position};
 use crate::model::route::Route;
 use crate::reactive::{When, part};
-use crate::store::{NodeError, Store};
+use crate::store::Store;
 use crate::zone::Zone;
 use resolving::Resolving;
 
@@ -30,6 +29,8 @@ struct ConflictList {
     problem: Option<String>,
     #[serde(skip)]
     conflicts: Vec<Conflict>,
+    #[serde(skip)]
+    is_unreadable: bool,
     total: u64,
     open: u64,
     unerased: u64,
@@ -63,8 +64,10 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
         move || format!("/conflicts?open={}&offset={}&limit={PAGE}", only_open.get(), offset.get());
     let list =
         store.report_at(Signal::derive(path), POLL_INTERVAL_MS, has_regions.into(), |response| {
-            let json = Json::parse(&response.text).map_err(|_| NodeError::Unreadable)?;
-            Ok(ConflictList { conflicts: conflict::read(json), ..response.json()? })
+            Ok(match (response.json(), conflict::read(&response.text)) {
+                (Ok(list), Some(conflicts)) => ConflictList { conflicts, ..list },
+                _ => ConflictList { is_unreadable: true, ..ConflictList::default() },
+            })
         });
     let conflicts = Memo::new(move |_| list.with(|list| list.conflicts.clone()));
     let count =
@@ -107,7 +110,7 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
             </div>
             <When is_true=move || store.may_operate() && streams.with(|all| !all.is_empty())>
                 <div class="row" role="group" aria-label="Streams with several conflicts">
-                    <For each=move || streams.get() key=Clone::clone let(stream)>{resolving.stream_button(&stream)}</For>
+                    <For each=move || streams.get() key=Clone::clone let(stream)>{resolving.stream_button(stream)}</For>
                 </div>
             </When>
             <When is_true=move || conflicts.with(|all| !all.is_empty())>
@@ -136,6 +139,11 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
 
 /// Returns sentences on how far the regions are apart, and whether they agree.
 fn region_facts(list: &ConflictList) -> Vec<(Tone, String)> {
+    if list.is_unreadable {
+        let words =
+            "This page cannot read the node's list of conflicts. It may be of another release.";
+        return vec![(Tone::Crit, words.into())];
+    }
     let Some(own) = list.region else { return Vec::new() };
     let mut facts = Vec::new();
     if let Some(problem) = &list.problem {

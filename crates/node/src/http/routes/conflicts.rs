@@ -219,7 +219,13 @@ async fn forward(
             );
             Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail))
         }
-        (_, Some("not-found")) => Err(unavailable("it has not found this conflict yet")),
+        // This node has read the same request, and has found its conflicts.
+        (_, Some("request-invalid" | "method-unknown")) => {
+            Err(unavailable("it does not understand the request: upgrade it"))
+        }
+        (_, Some("not-found")) => {
+            Err(unavailable("it has not found this conflict yet, or needs an upgrade"))
+        }
         (_, Some(_)) if !status.is_redirection() => {
             let kind = [(header::CONTENT_TYPE, "application/problem+json")];
             Ok(Some((status, kind, body).into_response()))

@@ -151,8 +151,8 @@ impl DueJob {
             Some(Err(ResolveError::Resolved(other))) if other != self.resolution() => {
                 return AttemptResult::Done;
             }
-            Some(Err(error @ ResolveError::Views(_))) => return failed(&error, true),
-            _ => None,
+            None | Some(Err(ResolveError::Resolved(_))) => None,
+            Some(Err(error)) => return failed(&error, true),
         };
         let dispatch = self.dispatch(&command_type, self.stream(), self.row_json.clone());
         let dispatch = DispatchRequest { row: Some(self.needed_row()), ..dispatch };
@@ -219,11 +219,12 @@ impl DueJob {
         }
     }
 
-    /// Looks up the conflict between regions that the row names, if it names one.
+    /// Looks up the conflict between regions that the row names, if there are regions and it names one.
     async fn open_conflict(
         &self,
         services: &Services,
     ) -> Option<Result<OpenConflicts, ResolveError>> {
+        services.node.region?;
         let at = self.columns.all.names().iter().position(|it| it == CONFLICT_COLUMN)?;
         Some(services.open_conflict(&self.row[at].to_string()).await)
     }

@@ -9,7 +9,7 @@ use wasm_bindgen_futures::spawn_local;
 use crate::component::command_form::{CommandForm, FormState};
 use crate::component::press_guard::PressGuard;
 use crate::model::conflict::{Conflict, StreamConflicts};
-use crate::model::form::{CommandDraft, FilledCommand, InvalidInput, refused_path};
+use crate::model::form::{CommandDraft, FilledCommand, InvalidInput};
 use crate::model::format::grouped;
 use crate::reactive::{When, part};
 use crate::store::{NodeError, Store};
@@ -26,16 +26,32 @@ struct Correction {
 pub(super) struct Resolving {
     store: Store,
     guard: PressGuard,
-    /// The requests that are under way or have succeeded, by the beginning of their paths.
-    sent: RwSignal<BTreeSet<String>>,
+    /// The subjects of the requests that are under way, and the conflicts that this page has resolved.
+    sent: RwSignal<BTreeSet<Subject>>,
     correction: RwSignal<Option<Correction>>,
     draft: RwSignal<CommandDraft>,
     /// The drafts of the other conflicts whose forms were open.
     drafts: StoredValue<BTreeMap<String, CommandDraft>>,
 }
 
-fn path_of(conflict: &str) -> String {
-    format!("/conflicts/resolve?conflict={}", encode_uri_component(conflict))
+/// The conflicts that a request resolves.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Conflict(String),
+    Stream(StreamConflicts),
+}
+
+impl Subject {
+    fn path(&self) -> String {
+        match self {
+            Self::Conflict(id) => {
+                format!("/conflicts/resolve?conflict={}", encode_uri_component(id))
+            }
+            Self::Stream(StreamConflicts { stream, open }) => {
+                format!("/conflicts/accept?stream={}&at_most={open}", encode_uri_component(stream))
+            }
+        }
+    }
 }
 
 impl Resolving {
@@ -50,32 +66,35 @@ impl Resolving {
         }
     }
 
-    fn is_sent(self, path: String) -> Signal<bool> {
-        Signal::derive(move || self.sent.with(|sent| sent.contains(&path)))
+    fn is_sent(self, subject: Subject) -> Signal<bool> {
+        Signal::derive(move || self.sent.with(|sent| sent.contains(&subject)))
     }
 
-    /// Posts to a path with further parameters. The path stays among the sent ones unless that fails.
-    async fn post(self, path: &str, more: &str, body: Option<&str>) -> Result<(), NodeError> {
-        self.sent.write().insert(path.into());
+    /// Posts to a subject's path with further parameters.
+    async fn post(
+        self,
+        subject: &Subject,
+        more: &str,
+        body: Option<&str>,
+    ) -> Result<(), NodeError> {
+        self.sent.write().insert(subject.clone());
         let headers = [("content-type", "application/json")];
-        let response = self.store.call("POST", &format!("{path}{more}"), &headers, body).await;
-        if response.is_err() {
-            self.sent.try_update(|sent| sent.remove(path));
+        let path = format!("{}{more}", subject.path());
+        let response = self.store.call("POST", &path, &headers, body).await;
+        // A conflict stays resolved, whereas a stream may get new ones.
+        if response.is_err() || matches!(subject, Subject::Stream(_)) {
+            self.sent.try_update(|sent| sent.remove(subject));
         }
         response.map(drop)
     }
 
-    fn accept_button(self, word: String, path: String, more: String) -> AnyView {
-        let is_sent = self.is_sent(path.clone());
+    fn accept_button(self, word: String, subject: Subject) -> AnyView {
+        let is_sent = self.is_sent(subject.clone());
         let accept = Callback::new(move |()| {
-            let path = path.clone();
-            let more = more.clone();
+            let subject = subject.clone();
             spawn_local(async move {
-                if let Err(error) = self.post(&path, &more, None).await {
+                if let Err(error) = self.post(&subject, "", None).await {
                     self.store.notice.set(Some(failure(&error)));
-                } else if !more.is_empty() {
-                    // Unlike a conflict, a stream may need this again.
-                    self.sent.try_update(|sent| sent.remove(&path));
                 }
             });
         });
@@ -83,28 +102,22 @@ impl Resolving {
     }
 
     /// Returns the button that accepts all open conflicts of a stream, but no more than it names.
-    pub(super) fn stream_button(
-        self,
-        StreamConflicts { stream, open }: &StreamConflicts,
-    ) -> AnyView {
-        self.accept_button(
-            format!("Accept all {} of {stream}", grouped(*open)),
-            format!("/conflicts/accept?stream={}", encode_uri_component(stream)),
-            format!("&at_most={open}"),
-        )
+    pub(super) fn stream_button(self, conflicts: StreamConflicts) -> AnyView {
+        let word = format!("Accept all {} of {}", grouped(conflicts.open), conflicts.stream);
+        self.accept_button(word, Subject::Stream(conflicts))
     }
 
     /// Returns the buttons for an open conflict.
     pub(super) fn buttons(self, conflict: &Conflict) -> AnyView {
-        let path = path_of(&conflict.id);
+        let subject = Subject::Conflict(conflict.id.clone());
         let correction = Correction { conflict: conflict.id.clone(), row: conflict.row.clone() };
         // The later event was decided without the earlier one.
         let first_draft = CommandDraft::for_stream(&conflict.later.stream);
         let correct = Callback::new(move |()| self.open(correction.clone(), &first_draft));
         view! {
             <div class="row">
-                {self.accept_button("Accept".into(), path.clone(), String::new())}
-                {self.guard.button("Correct…".into(), self.is_sent(path), correct)}
+                {self.accept_button("Accept".into(), subject.clone())}
+                {self.guard.button("Correct…".into(), self.is_sent(subject), correct)}
             </div>
         }
         .into_any()
@@ -134,14 +147,11 @@ impl Resolving {
         let offered = Memo::new(move |_| self.store.server_commands());
         let state = FormState::new(self.draft, offered, self.guard);
         let title = format!("Correct {}", correction.row);
-        let is_blocked = self.is_sent(path_of(&correction.conflict));
+        let is_blocked = self.is_sent(Subject::Conflict(correction.conflict.clone()));
         let error = RwSignal::new(None::<NodeError>);
         let refused = Signal::derive(move || {
             let error = error.get()?;
-            if let NodeError::Refused { code, detail, .. } = &error
-                && code == "command-invalid"
-                && let Some(path) = refused_path(detail)
-            {
+            if let NodeError::Refused { field: Some(path), detail, .. } = &error {
                 return state.refusal(path, detail);
             }
             Some(InvalidInput { field: None, problem: failure(&error) })
@@ -182,7 +192,8 @@ impl Resolving {
     ) {
         let command_type = encode_uri_component(&command_type);
         let more = format!("&command={command_type}&stream={}", encode_uri_component(&stream));
-        let result = self.post(&path_of(&correction.conflict), &more, Some(&data)).await;
+        let subject = Subject::Conflict(correction.conflict.clone());
+        let result = self.post(&subject, &more, Some(&data)).await;
         let is_shown = self.correction.try_get_untracked().flatten().as_ref() == Some(&correction);
         match result {
             Ok(()) if is_shown => self.close(),
