@@ -45,6 +45,7 @@ test.describe("with a file", () => {
   test.beforeEach(async ({ page }) => {
     await visit(page);
     await open(page, "orders.ndjson");
+    await expect(page.getByText("Saved in this browser")).toBeVisible();
     await showDefinitions(page);
     await editor(page).fill(DEFINITIONS);
     await page.keyboard.press("Control+Enter");
@@ -67,7 +68,6 @@ test.describe("with a file", () => {
     await name(page).fill("Largest");
     await text(page).fill(LARGEST);
     await expect(previewed(page)).toHaveText(["10"]);
-    await expect(page.getByText("Saved in this browser")).toBeVisible();
     await page.reload();
     await expect(previewed(page)).toHaveText(["10"]);
     await expect(name(page)).toHaveValue("Largest");
@@ -146,7 +146,7 @@ test.describe("with a file", () => {
 test("a page gets a view over its reducer, which lives in its code", async ({ page, baseURL }) => {
   const files = host(process.env.PACKAGE ?? join(import.meta.dirname, "../../target/npm/everview"));
   const server = createServer((request, response) => {
-    if (request.url !== "/") return files.emit("request", request, response);
+    if (/\.(js|wasm|bundle)$/.test(request.url ?? "")) return files.emit("request", request, response);
     response.writeHead(200, { "Content-Type": "text/html" }).end("<!doctype html><title>Shop</title>");
   });
   await once(server.listen(0, "127.0.0.1").unref(), "listening");

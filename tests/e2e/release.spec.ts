@@ -191,6 +191,13 @@ test("on a server, keeping a built view opens it as a draft", async ({ page }) =
   await expect(page.getByText("Draft, only in this tab")).toBeVisible();
   await go(page, "Views");
   await expect(page.getByRole("main").locator("tbody tr")).toHaveCount(2);
+
+  await page.getByRole("link", { name: "by_region", exact: true }).click();
+  await page.getByRole("link", { name: "Change this view" }).click();
+  await page.getByLabel("Definition of the view").fill("SELECT region FROM orders");
+  await page.getByRole("button", { name: "Keep as “by region”" }).click();
+  await expect(page.getByText("Draft, only in this tab")).toBeVisible();
+  expect(await editorText(page)).toContain(`${VIEWS.replace(/SELECT.*region/, "SELECT region FROM orders")}\n[views.`);
 });
 
 test("a change to an application's views warns that pages lack it, and is offered as its source", async ({ page }) => {
