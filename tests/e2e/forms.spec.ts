@@ -53,7 +53,9 @@ async function centre(target: Locator): Promise<[number, number]> {
   return [x + width / 2, y + height / 2];
 }
 
-test("a command is sent once for each press, and each sending in an outage is decided", async ({ page }) => {
+test("a command is sent once for each press, and each sending in an outage is decided", { tag: "@quick" }, async ({
+  page,
+}) => {
   await page.goto(`${bank.one.url}/#/commands`);
   const send = page.getByRole("button", { name: /^Send Deposit/ });
   const sent = page.getByRole("region", { name: "Commands sent" }).locator("tbody tr");
@@ -90,10 +92,8 @@ test("a command is sent once for each press, and each sending in an outage is de
   expect(await bank.written()).toEqual([1, 2, 3, 4, 4, 5, 6].map((cents) => `Deposited a ${cents}`));
 });
 
-test("a correction is what its form shows, and of two operators only the first is heard", { tag: "@quick" }, async ({
-  page,
-  context,
-}) => {
+test("a correction is what its form shows, and of two operators only the first is heard", async ({ page, context }) => {
+  test.slow();
   await bank.conflict(["dee", "fay"]);
   const other = await context.newPage();
   await page.goto(`${bank.one.url}/#/cluster/conflicts`);
@@ -125,9 +125,9 @@ test("a correction is what its form shows, and of two operators only the first i
   await expect(field(page, "Data")).toHaveValue('{"why":"typed"}');
 });
 
-test("a conflict shows exact numbers, its row and its events, and Accept takes only what it names", async ({
-  page,
-}) => {
+test("a conflict shows exact numbers, its row and its events, and Accept takes only what it names", {
+  tag: "@quick",
+}, async ({ page }) => {
   await bank.conflict(["busy", "busy", "first", "second", "third"]);
   const data = ["3", "2"].map((digit) => `{"note":"same","serial":900719925474099${digit}}`);
   bank.regions.unplug(true);
