@@ -226,7 +226,7 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
     await goToView(page, "counted");
 
     await context.route("**/feed.ndjson", (route) => route.fulfill({ body: manyEvents(6) }));
-    await visit(page, "#/?src=url:/feed.ndjson");
+    await visit(page, `#/?src=${new URL("/feed.ndjson", page.url())}`);
     await expect(source(page)).toHaveText("feed.ndjson");
     await addView(page, "kinds", "type", "1");
     await toBoard(page);
@@ -249,6 +249,10 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
 
       // Those releases stored no mapping.
       await pick(page, "sales.csv", sales(3));
+      await page
+        .getByRole("dialog", { name: MAPPING })
+        .getByLabel(/^Stream/)
+        .selectOption("shop");
       await page.getByRole("button", { name: "Read the file like this" }).click();
       await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "3");
       await expectSaved(page);

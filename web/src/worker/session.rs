@@ -186,6 +186,9 @@ impl Session {
         if !self.source.goes_on() {
             self.apply_workspace();
         }
+        if opened.is_stored {
+            self.note_misfits();
+        }
         self.outbox.push(WorkerMessage::Update(Update::Opening(None)));
     }
 

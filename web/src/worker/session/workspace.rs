@@ -190,7 +190,8 @@ impl Session {
         }
     }
 
-    fn note_misfits(&mut self) {
+    /// Records the views that do not fit the open file, so that a newer one does not ask about them.
+    pub(super) fn note_misfits(&mut self) {
         if !self.source.goes_on() && self.workspace.own.definitions.is_some() {
             self.workspace.own.known_misfits = misfits(self.fork_set.root());
         }
