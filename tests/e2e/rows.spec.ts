@@ -37,6 +37,8 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await page.goBack();
   await expect(page.locator("#why-value")).toHaveText("shipped");
   await drawer(page).getByRole("button", { name: "Replay without the last one" }).click();
+  await expect(page.locator("#why-value")).toHaveText("paid");
+  await page.locator("#outcome").getByRole("link", { name: "orders", exact: true }).click();
   await expect(page.locator(".grid-row")).toHaveText([/order-1.*shipped ▸ paid/]);
 });
 

@@ -106,11 +106,11 @@ fn a_key_that_no_header_can_carry_is_refused_and_blocks_no_later_command() {
         let mut driver = Driver::following(&["http://a"], 1);
         let command = Command::from_json("s", "Add", "{}").with_key(key);
         driver.step(ClientInput::Send { ticket: 1, command: Some(&command) });
-        assert!(matches!(&driver.decided()[..], [(1, Err(it))] if it.code == "argument-invalid"));
+        assert_eq!(driver.decided(), [(1, Err("argument-invalid".into()))]);
 
         driver.send(2);
         driver.answer("/commands", 200, "", &accepted(1));
         driver.more(&event(1));
-        assert!(matches!(driver.decided()[..], [(2, Ok(_))]));
+        assert!(matches!(driver.decided()[..], [_, (2, Ok(_))]));
     }
 }
