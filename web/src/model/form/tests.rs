@@ -1,6 +1,6 @@
 use everview_protocol::session::KnownField;
 
-use super::{CommandDraft, InputKind, SchemaField, SendingKey, data, refusal, shop};
+use super::{CommandDraft, FilledCommand, InputKind, SchemaField, SendingKey, data, refusal, shop};
 
 fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
     let name = name.to_owned();
@@ -78,7 +78,8 @@ fn a_draft_sends_the_texts_that_it_shows_for_the_chosen_command() {
 
     draft.command_type = Some("PayOrder".into());
 
-    assert_eq!((&*sent(&draft).stream, &*sent(&draft).data), ("mine", r#"{"method":"cash"}"#));
+    let FilledCommand { command_type, stream, data } = sent(&draft);
+    assert_eq!([command_type, stream, data], ["PayOrder", "mine", r#"{"method":"cash"}"#]);
 }
 
 #[test]
