@@ -273,16 +273,16 @@ impl Outbox {
     /// pending commands again. Also returns the commands that are now confirmed, each with its
     /// outcome.
     ///
-    /// A playhead among the events of pending commands moves to the head.
+    /// A playhead among the events of pending commands stays at its position, unless confirmed events are removed.
     pub fn confirmed<T>(
         &mut self,
         engine: &mut Engine,
         bus: &mut CommandBus,
         take: impl FnOnce(&mut Engine) -> T,
     ) -> (T, Vec<Pending>) {
-        // Without the predicted events, a playhead just before them would look as if it followed the head.
-        let playhead =
-            Some(engine.position()).filter(|it| *it == self.position && *it < engine.head());
+        // Without the predicted events, a playhead among them would look as if it followed the head.
+        let before = self.position;
+        let playhead = Some(engine.position()).filter(|it| (before..engine.head()).contains(it));
         if self.position < engine.head() {
             engine.rewind(self.position);
         }
@@ -295,7 +295,7 @@ impl Outbox {
         }
         self.note_upcasters(engine);
         let confirmed = self.rebase(engine, bus);
-        if let Some(playhead) = playhead.filter(|it| *it <= self.position) {
+        if let Some(playhead) = playhead.filter(|_| before <= self.position) {
             engine.seek(playhead);
         }
         (taken, confirmed)

@@ -257,6 +257,23 @@ test("a hold ends when the later events are taken back", async (context) => {
   assert.deepEqual([db.position, db.head], [2, 2]);
 });
 
+test("a page stays among its predicted events while they are confirmed", async (context) => {
+  const bank = new Bank([1]);
+  let isReleased = false;
+  bank.aroundPush = (run) => until(() => isReleased).then(run);
+  const db = await Everview.open({ views });
+  await db.follow(bank);
+  const reader = new Reader(context, db);
+  const sent = [7, 8].map((cents) => sendDeposit(db, cents));
+  await reader.has([1, 7, 8]);
+  await reader.seek(2);
+
+  isReleased = true;
+  await Promise.all(sent);
+  await until(() => reader.state.confirmed === 3);
+  assert.deepEqual([db.position, reader.state.position], [2, 2]);
+});
+
 test("a predicted event has the time of its command, also on the next visit", async (context) => {
   const bank = new Bank([1]);
   bank.aroundPush = never;
