@@ -9,7 +9,7 @@ import { join } from "node:path";
 
 import { type Browser, expect, type Page, test } from "@playwright/test";
 
-import { goToView, timeBar } from "../dashboard.js";
+import { goToView, source, timeBar, where } from "../dashboard.js";
 
 // The example has fixed ports.
 test.describe.configure({ mode: "default" });
@@ -320,6 +320,22 @@ test("the dashboard has the page's rows at each position, its commands, and rewi
   await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4", { timeout: 60_000 });
   for (const position of [3, 1, 2]) await compare(position);
   await expect(page.getByRole("button", { name: "in the past, at event 2 of 4" })).toBeVisible();
+  const heldNote = page.getByText("Changes are refused while the dashboard holds this page in the past.");
+  await expect(heldNote).toBeVisible();
+  await seat(page, "B1").click();
+  await expect(page.getByRole("alert")).toHaveText(/^the dashboard holds this page at event 2 of 4/);
+
+  await page.getByLabel("Go back").fill("3");
+  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuenow", "3");
+  await expect(heldNote).toBeHidden();
+  await page.getByRole("button", { name: "Go to live" }).click();
+  await expect(where(dashboard)).toHaveText(/^Live4 events/);
+
+  await compare(1);
+  await show("#/streams?src=sim:7");
+  await expect(source(dashboard)).toContainText("seed 7");
+  await page.getByRole("button", { name: "Everview", exact: true }).click();
+  await expect(source(dashboard)).toHaveText(/^Page/);
   await compare(4, "");
 
   await seat(page, "A1").click();
@@ -330,7 +346,8 @@ test("the dashboard has the page's rows at each position, its commands, and rewi
   await compare(5, "");
   await show("#/streams");
   await expect(dashboard.getByText("A1 is taken by ann.")).toBeVisible();
-  await dashboard.getByRole("button", { name: "Withdraw" }).click();
+  await expect(dashboard.locator(".grid-row").filter({ hasText: "predicted" })).toHaveText([/A2/]);
+  await dashboard.getByRole("list", { name: "Its command" }).getByRole("button", { name: "Withdraw" }).click();
   await expect(seat(page, "A2")).toHaveText("A2");
   await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemax", "4");
 

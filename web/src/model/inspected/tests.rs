@@ -5,7 +5,7 @@ fn state(json: &str) -> PageState {
 }
 
 const COMMAND: &str = r#"{"key": "k", "type": "ReturnOrder", "stream": "o", "data": "{}",
-    "timeMs": 0, "shownAs": ["OrderReturned"], "attempts": 4}"#;
+    "timeMs": 0, "position": 7, "shownAs": ["OrderReturned"], "attempts": 4}"#;
 
 #[test]
 fn a_page_is_offline_only_if_it_has_a_problem() {
@@ -29,4 +29,13 @@ fn a_pending_command_says_how_it_is_shown_and_why_it_waits() {
         pending_details(&command, Some("no connection.")),
         "Shown as OrderReturned. Attempt 4: no connection."
     );
+}
+
+#[test]
+fn a_predicted_event_leads_to_its_command() {
+    let state = state(&format!(r#"{{"pending": [{COMMAND}]}}"#));
+
+    let keys = [6, 7, 8].map(|position| command_behind(&state, position).map(|it| &*it.key));
+
+    assert_eq!(keys, [None, Some("k"), None]);
 }

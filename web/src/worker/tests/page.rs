@@ -1,5 +1,7 @@
 //! A running page as the source. The oracle is a list of deposits, which is summed anew for each position.
 
+mod playhead;
+
 use std::collections::BTreeMap;
 
 use everview_core::Rng;
@@ -153,13 +155,29 @@ fn a_what_if_lacks_the_recorded_views_and_their_readers() {
         );
         let views: Vec<_> = session.state().views.into_iter().map(|view| view.name).collect();
         assert_eq!(views, ["declared"]);
+        assert_eq!(session.state().left_out, ["recorded", "derived"]);
         check(&mut session, "declared", &log[1..]);
 
         log[2] = (id, 1, id);
         send(&mut session, &tail(&log, 2));
         reply(&mut session, Request::LookAt { fork: None });
         check(&mut session, "derived", &log);
+        assert!(session.state().left_out.is_empty());
     }
+}
+
+#[test]
+fn the_events_after_the_confirmed_ones_are_predicted_but_not_in_a_what_if() {
+    let log = [(1, 0, 5), (2, 1, 7), (3, 0, 1), (4, 0, 1)];
+    let mut session = linked(&log[..3]);
+
+    send(&mut session, &json!({"type": "state", "confirmed": 1}));
+    // Only the next state says whether this one is confirmed.
+    send(&mut session, &tail(&log, 3));
+    assert_eq!(session.state().predicted, 2..4);
+
+    reply(&mut session, Request::Fork(WhatIf::Without { position: 1 }));
+    assert!(session.state().predicted.is_empty());
 }
 
 #[test]
