@@ -38,7 +38,7 @@ test("the day with the largest revenue is found without typing", { tag: "@quick"
 test("a tile of one's own is on a saved board after five choices and a confirmation", { tag: "@quick" }, async ({ page }) => {
   await openShop(page);
   await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
-  const before = (await counted(page)).clicks;
+  const before = await counted(page);
   const lists = { View: "orders", Measure: "Average total", "Split by": "status" };
 
   await page.getByRole("button", { name: "Add tile" }).click();
@@ -50,8 +50,8 @@ test("a tile of one's own is on a saved board after five choices and a confirmat
 
   await expect(page.locator(".board-saved")).toHaveText("Saved in the workspace");
   const { clicks, keys } = await counted(page);
-  expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(6);
-  expect(keys).toBe(0);
+  expect(clicks - before.clicks + Object.keys(lists).length).toBeLessThanOrEqual(6);
+  expect(keys).toBe(before.keys);
   await page.reload();
   await expect(page.locator(".tile").last()).toContainText(/Average total by status.*shipped\d+\.\d\d/);
 });

@@ -10,7 +10,8 @@
 //! The module `plan` chooses the view to read, the aggregate, and the time that puts a row into a
 //! period. `filter` pushes the board's filters down to the views that have their columns. `reader`
 //! runs the `SELECT`s in steps and keeps them open, so the next reading costs only the rows that
-//! have changed. `proposal` suggests a first board from the columns of the views.
+//! have changed. `proposal` suggests a first board from the columns of the views, except those that
+//! `mixed_units` finds to be in several currencies or units.
 //!
 //! # Invariants
 //!

@@ -2,7 +2,8 @@
 //!
 //! A profile of the events names their measures and groups. For a table of limited length,
 //! [`propose_table`] puts those into one view with a row for each event, which a board can filter by
-//! any column. For a log that may grow without end, [`propose`] keeps only totals.
+//! any column. For a log that may grow without end, [`propose`] keeps only totals. An amount is never
+//! totalled across currencies or units: `units` finds the field that names them, and each gets a column.
 //!
 //! The dashboard's view builder is here too. [`fields()`] samples the fields of each event type,
 //! and a [`ViewDraft`] or [`Recipe`] holds the user's choices among them. Every result is ordinary
