@@ -71,7 +71,7 @@ fn a_type_is_suggested_by_its_values_under_any_name() {
         for row in 0..40 {
             let who = ["Ahmed", "Ann", "Bo", "Cy", "Di", "Ed", "Flo", "Gus"][row / 5];
             let currency = ["USD", "JPY", "EUR"][row % 3];
-            input += &format!("2026-01-01,{currency},{who},{}\n", values[row % 5]);
+            input.extend(["2026-01-01,", currency, ",", who, ",", values[row % 5], "\n"]);
         }
         assert_eq!(suggested(&input).event_type.as_deref(), expected, "{header}");
     }
