@@ -35,6 +35,9 @@
 //!
 //! Nodes send each other their status in a message of its own (`StatusGossip`), once a second.
 //! Heartbeats renew the lease and so stay small. With each status message, a node also asks the store for its servers.
+//!
+//! Heartbeats queue behind a write that the store holds up. So before a node takes a late one for lost, it asks the
+//! store whether writes wait. If they do, it allows all nodes and the lease more time (`members/blockage.rs`).
 
 mod advertised_url;
 mod entry;
