@@ -118,6 +118,8 @@ test("a dashboard that goes elsewhere frees the page, whose button brings it bac
   otherOrigin,
   baseURL,
 }) => {
+  // It opens the simulation twice, and the dashboard once more.
+  test.slow();
   await page.goto(origin);
   let shop = await startShop(page, baseURL, true);
   await fill(shop, random(3), 6);
@@ -184,12 +186,18 @@ test("predicted events are marked, lead to their command, and keep their time", 
   await changes.getByRole("link", { name: "cart-honey" }).first().tap();
   await expect(count).toHaveText("1 event · 1 predicted");
 
-  await page.evaluate(() => sessionStorage.removeItem("isStalled"));
+  await page.evaluate(() => {
+    sessionStorage.removeItem("isStalled");
+    // This ends the backoff.
+    dispatchEvent(new Event("online"));
+  });
   await expect(count).toHaveText("1 event");
   await expect(predicted).toHaveCount(0);
   await expect(changes).not.toContainText("predicts");
   await expect(dashboard.locator("#page-connection")).toHaveText("Connected");
-  await expectBothAt(dashboard, shop, 4);
+  // The time bar counts only the events of the filter now.
+  await expect(where(dashboard)).toContainText("event 4 of 5");
+  expect(await positionOf(shop)).toBe(4);
 });
 
 test("a what-if claims nothing about the reducers that it has left out", async ({ page, origin, baseURL }) => {

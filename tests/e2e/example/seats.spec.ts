@@ -329,7 +329,7 @@ test("the dashboard has the page's rows at each position, its commands, and rewi
   await expect(timeBar(dashboard)).toHaveAttribute("aria-valuenow", "3");
   await expect(heldNote).toBeHidden();
   await page.getByRole("button", { name: "Go to live" }).click();
-  await expect(where(dashboard)).toHaveText(/^Live4 events/);
+  await expect(where(dashboard)).toHaveText(/^Live\s*4 events/);
 
   await compare(1);
   await show("#/streams?src=sim:7");
