@@ -77,7 +77,7 @@ test.describe("with a file", () => {
     await page.getByRole("button", { name: "Bring my text back" }).tap();
     await expect(text(page)).toHaveText(LARGEST);
 
-    await page.getByRole("button", { name: "Cancel" }).tap();
+    await page.getByRole("button", { name: "Cancel", exact: true }).tap();
     await expect(page.getByRole("main").getByRole("rowheader")).toHaveText(["items", "total"]);
     await page.reload();
     await expect(page.getByRole("main").getByRole("rowheader")).toHaveText(["items", "total"]);
@@ -109,7 +109,7 @@ test.describe("with a file", () => {
     await goToView(page, "total");
     await page.getByRole("link", { name: "Change this view" }).click();
     await expect(text(page)).toHaveText("SELECT SUM(n) AS n FROM items");
-    await page.getByRole("button", { name: "Cancel" }).click();
+    await page.getByRole("button", { name: "Cancel", exact: true }).click();
 
     await goToView(page, "items");
     await page.getByRole("link", { name: "Change this view" }).click();

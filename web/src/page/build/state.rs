@@ -1,6 +1,6 @@
 //! The state of the builder, and the requests that fill it.
 
-use everview_protocol::proposal::{Recipe, ViewDraft, fields_of};
+use everview_protocol::proposal::{EVERY, Group, Recipe, ViewDraft, Work, fields_of};
 use everview_protocol::session::{
     DraftRequest, Moment, Reply, Request, Sort, TypeFields, ViewEdit, ViewPreview, ViewProblem,
 };
@@ -121,10 +121,13 @@ impl ViewBuilder {
             replaces.clone().unwrap_or_else(|| free_name(DEFAULT_NAME, |it| self.has_view(it)));
         let typed = left.unwrap_or(TypedView { words, text, default_name });
         let proposed = self.types.with(|types| ViewDraft::proposed(types, span_ms));
-        let first = proposed.into_iter().next().filter(|_| typed.text.is_empty());
+        let is_blank = replaces.is_none() && typed.text.is_empty();
         self.show(typed);
-        if let Some(first) = first {
-            self.show_choices(first.into());
+        if is_blank {
+            // Events without times may get no proposal, but they can always be counted.
+            let counted =
+                ViewDraft { event_type: EVERY.into(), group: Group::Stream, work: Work::Count };
+            self.show_choices(proposed.into_iter().next().unwrap_or(counted).into());
         }
         let has_choices = replaces.is_none() || self.draft.with(Option::is_some);
         self.stage.set(if has_choices { Stage::Choosing } else { Stage::Writing });
