@@ -52,27 +52,39 @@ async function openSales(page: Page): Promise<void> {
   await expect(page).toHaveURL(/src=file:sales/);
 }
 
+/** Adds a declaration to the draft of the definitions. */
+async function draftView(page: Page, declaration: string): Promise<void> {
+  // In a tab behind another, Firefox adds to the editor's text instead of replacing it.
+  await page.bringToFront();
+  await expect.poll(() => editorText(page)).toContain("[views.");
+  const text = `${await editorText(page)}\n${declaration}`;
+  await expect(async () => {
+    await editor(page).fill(text);
+    expect(await editorText(page)).toBe(text);
+  }).toPass();
+}
+
 async function addView(page: Page, name: string, key = "subject", value = "data.amount"): Promise<void> {
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
-  await expect.poll(() => editorText(page)).toContain("[views.");
-  await editor(page).fill(
-    `${await editorText(page)}\n[views.${name}]\nkey = "${key}"\non."*".add = { sum = "${value}" }\n`,
-  );
+  await draftView(page, `[views.${name}]\nkey = "${key}"\non."*".add = { sum = "${value}" }\n`);
   await page.getByRole("button", { name: "Apply" }).click();
   await expect(page.getByText("applied to every event")).toBeVisible();
 }
 
 async function addTile(page: Page, title: string): Promise<void> {
+  await page.bringToFront();
   await page.getByRole("button", { name: "Add tile" }).click();
   const menu = page.getByRole("dialog", { name: "Menu of the tile" });
   await menu.getByLabel("Title").fill(title);
-  await menu.getByLabel("Title").blur();
+  await menu.getByLabel("Title").dispatchEvent("change");
+  await expect(tile(page, title)).toBeVisible();
   await menu.getByRole("button", { name: "Save on the board" }).click();
   await expect(page.locator(".board-saved")).toHaveText("Saved in the workspace");
 }
 
 async function addBookmark(page: Page, position: number): Promise<void> {
+  await page.bringToFront();
   await press(page, "Home");
   for (let step = 0; step < position; step += 1) await page.keyboard.press(".");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", `${position}`);
@@ -144,7 +156,8 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
     await addView(page, "first");
     await addView(other, "second", "type");
     await Promise.all([page, other].map(toBoard));
-    await Promise.all([addTile(page, "One"), addTile(other, "Two")]);
+    await addTile(page, "One");
+    await addTile(other, "Two");
     await addBookmark(page, 1);
     await addBookmark(other, 3);
     await expectSaved(page);
@@ -166,10 +179,10 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
     await expectSaved(page);
     const other = await context.newPage();
     await visit(other, "#/definitions?src=file:sales.csv");
-    await expect.poll(() => editorText(other)).toContain("[views.");
-    await editor(other).fill(`${await editorText(other)}\n[views.sums]\nkey = "type"\non."*".add = { sum = "1" }\n`);
+    await draftView(other, '[views.sums]\nkey = "type"\non."*".add = { sum = "1" }\n');
     await addView(page, "sums");
     await expectSaved(page);
+    await other.bringToFront();
     await other.getByRole("button", { name: "Apply" }).click();
     await expect(other.getByRole("alert")).toContainText("Your version is “sums_2”");
     await expectSums(other, "sums", ["50", "70", "90"]);

@@ -122,7 +122,7 @@ fn table(
                 <th scope="row">{way_in(store, &source, needs_file)}</th>
                 <td>{work}</td>
                 <td class="number">{events.unwrap_or_else(|| "none".into())}</td>
-                <td>{move || zone.moment(used_ms)}</td>
+                <td>{move || zone.date(used_ms).with_time()}</td>
                 {delete}
             </tr>
         }

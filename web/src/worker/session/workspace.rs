@@ -347,11 +347,11 @@ impl Session {
     pub(super) fn overall_keeping(&self) -> Keeping {
         let is_changed = self.workspace.due == DueSync::Changed;
         match (&self.workspace.keeping, &self.keeping) {
-            _ if is_changed => Keeping::Writing,
-            (Keeping::Never, events)
-            | (Keeping::Kept, events @ (Keeping::Writing | Keeping::Failed { .. })) => {
-                events.clone()
+            (failed @ Keeping::Failed { .. }, _) | (_, failed @ Keeping::Failed { .. }) => {
+                failed.clone()
             }
+            _ if is_changed => Keeping::Writing,
+            (Keeping::Never, events) | (Keeping::Kept, events @ Keeping::Writing) => events.clone(),
             (workspace, _) => workspace.clone(),
         }
     }
