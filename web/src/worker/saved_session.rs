@@ -1,7 +1,7 @@
-//! Sessions as bytes, for the browser to keep.
+//! Cached events as bytes. The work on them is stored apart, as a [`Workspace`].
 //!
-//! A kept session has two parts: the events as the engine stores them, and their description, which
-//! is a capsule without events. That of a server's log has the cursor in place of definitions.
+//! The cache has two parts for a source: the events as the engine stores them, and their description,
+//! which is a capsule without events. For a server's log, it has the cursor in place of definitions.
 
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,

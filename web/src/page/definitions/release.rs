@@ -111,7 +111,8 @@ fn form(drafting: DraftEditor) -> AnyView {
     };
     let note = move || {
         if !drafting.is_server {
-            return "Only the views of this tab change. No file, page or server does.".to_owned();
+            return "Only the views of your workspace change. No file, page or server does."
+                .to_owned();
         }
         let why = match store.login.get() {
             Login::As { role, .. } => format!("you are an {role}"),
