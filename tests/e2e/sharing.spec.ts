@@ -198,6 +198,8 @@ test.describe("a place", { tag: "@firefox" }, () => {
       await server.post(paid(5));
       await expectShared(page, newProfile);
     } finally {
+      // Firefox reports each request to a server that has ended as an error of the page.
+      await page.close();
       await server.end();
     }
   });
@@ -220,7 +222,8 @@ test.describe("a place", { tag: "@firefox" }, () => {
     await expect(source(receiver)).toHaveText(NAME);
     await expect(receiver.locator(".grid-row")).toHaveCount(5);
     await receiver.evaluate(() => location.assign("#/definitions"));
-    expect(await editorText(receiver)).toBe(totals("mine", "subject"));
+    // Filling the editor leaves an empty first line in Firefox.
+    await expect.poll(async () => (await editorText(receiver)).trimStart()).toBe(totals("mine", "subject"));
   });
 
   test("is not reproduced over other events, or from a link that is cut short", async ({ page, newProfile }) => {
