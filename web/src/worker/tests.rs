@@ -23,7 +23,7 @@ use everview_core::Position;
 
 use super::opening::{FileOpener, OpeningStep};
 use super::session::Session;
-use shop_file::{opened, shop_opener};
+use shop_file::{opened, shop_opener, shop_views};
 
 /// Returns a file with events of orders, each of which is placed and gets an item.
 fn orders(events: u32) -> String {
@@ -538,8 +538,9 @@ fn whoever_looks_at_the_past_stays_there_while_events_arrive() {
 
 /// Opens a file of which only these bytes have arrived.
 fn arriving(bytes: &str) -> FileOpener {
+    let url = Some("http://here".into());
     let mut opening =
-        FileOpener::new("orders.ndjson".into(), Some("http://here".into()), None, 0.0);
+        FileOpener::new("orders.ndjson".into(), url, None, 0.0).with_views(shop_views());
     opening.feed(bytes.as_bytes());
     while matches!(opening.step(None), Ok(OpeningStep::Again)) {}
     opening

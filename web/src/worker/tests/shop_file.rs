@@ -3,9 +3,12 @@
 use crate::worker::example::shop_definitions;
 use crate::worker::opening::{FileOpener, OpenedLog, OpeningError, OpeningStep, OwnViews};
 
+pub(super) fn shop_views() -> OwnViews {
+    OwnViews { definitions: shop_definitions(), boards: String::new() }
+}
+
 pub(super) fn shop_opener(name: &str) -> FileOpener {
-    let views = OwnViews { definitions: shop_definitions(), boards: String::new() };
-    FileOpener::new(name.into(), None, None, 0.0).with_views(views)
+    FileOpener::new(name.into(), None, None, 0.0).with_views(shop_views())
 }
 
 /// Opens a file that needs no mapping.
