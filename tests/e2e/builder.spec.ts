@@ -79,6 +79,7 @@ test.describe("with a file", () => {
 
     await page.getByRole("button", { name: "Cancel", exact: true }).tap();
     await expect(page.getByRole("main").getByRole("rowheader")).toHaveText(["items", "total"]);
+    await expect(page).toHaveURL(/#\/views/);
     await page.reload();
     await expect(page.getByRole("main").getByRole("rowheader")).toHaveText(["items", "total"]);
     await newView(page);
