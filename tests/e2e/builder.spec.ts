@@ -176,14 +176,15 @@ test("a page gets a view over its reducer, which lives in its code", async ({ pa
   await expect(problem(dashboard)).toHaveText(/“carts” is taken/);
   await name(dashboard).fill("mine");
   await keep(dashboard).click();
-  await expect.poll(() => cells(dashboard)).toEqual([["2"]]);
+  // A cell of a live page begins with what the last event added to it.
+  await expect(dashboard.locator(".grid-row td")).toHaveText([/^(\+1)?2$/]);
 
   await goToView(dashboard, "items");
   await dashboard.getByRole("link", { name: "Change this view" }).click();
   await expect(text(dashboard)).toContainText('add = { n = "data.count" }');
   await text(dashboard).fill((await editorText(dashboard)).replace("data.count", "data.count * 2"));
   await keep(dashboard).click();
-  await expect.poll(() => cells(dashboard)).toEqual([["a", "14"]]);
+  await expect(dashboard.locator(".grid-row td")).toHaveText(["a", /^(\+8)?14$/]);
 
   // Both changes are in the page's workspace.
   await dashboard.reload();
