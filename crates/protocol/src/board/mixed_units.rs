@@ -1,7 +1,7 @@
 //! Finds the columns of views whose rows are in several currencies or units, and so have no total, average or chart.
 
 use alloc::collections::BTreeSet;
-use alloc::string::{String, ToString as _};
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::cell::OnceCell;
 
@@ -25,12 +25,12 @@ impl<'a> MixedUnits<'a> {
     /// Returns the dimensions of the columns in which some rows of a view name several units.
     pub(crate) fn in_rows<'r>(
         view: View<'_>,
-        rows: impl Iterator<Item = &'r Row> + Clone,
+        rows: &(impl Iterator<Item = &'r Row> + Clone),
     ) -> Vec<Dimension> {
         let dimension = |(index, name): (usize, &String)| {
             let cells = rows.clone().filter_map(|row| row.get(index)).filter(|it| !it.is_null());
             let values = cells.collect::<BTreeSet<_>>().into_iter().take(50);
-            let values: Vec<String> = values.map(|value| value.to_string()).collect();
+            let values: Vec<String> = values.map(ToString::to_string).collect();
             Dimension::of(name, &values).filter(|_| 1 < values.len())
         };
         view.columns().iter().enumerate().filter_map(dimension).collect()

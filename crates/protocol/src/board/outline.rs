@@ -101,7 +101,7 @@ fn facts(engine: &Engine, view: View<'_>, units: &MixedUnits<'_>) -> ViewFacts {
         matches!(definition, Some(ViewDefinition::Table(it)) if it.key == ["subject"]);
     let rollup = rollup(engine, view.name());
     let rows: Vec<Row> = view.sample(SAMPLE).collect();
-    let in_rows = MixedUnits::in_rows(view, rows.iter());
+    let in_rows = MixedUnits::in_rows(view, &rows.iter());
     let column = |(index, name): (usize, &String)| {
         let cells = rows.iter().filter_map(|row| row.get(index)).filter(|cell| !cell.is_null());
         let values: BTreeSet<&Value> = cells.collect();

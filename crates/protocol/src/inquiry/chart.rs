@@ -56,7 +56,7 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     // `revenue_by_region` is about `revenue_cents`.
     let is_named =
         |column: &usize| columns[*column].split('_').next() == query.view.split('_').next();
-    let in_rows = MixedUnits::in_rows(view, rows.iter().map(|(_, row)| row));
+    let in_rows = MixedUnits::in_rows(view, &rows.iter().map(|(_, row)| row));
     let units = MixedUnits::new(engine);
     // Bars of yen beside bars of dollars would compare nothing.
     let has_one_unit = |column: &usize| in_rows.is_empty() || !units.has(view, *column, &in_rows);
