@@ -37,31 +37,35 @@ test("a replica that is lost or stays behind, and an old primary, are named", as
   const { Zones } = await import("../cluster/balancer.mjs");
   const zones = new Zones();
   const health = page.locator("#health");
+  const facts = page.locator("#health-facts");
+  const tab = (name: string) => page.getByRole("group", { name: "Parts of the cluster" }).getByRole("link", { name });
   const slowly = { timeout: 60_000 };
   try {
     const { store, nodes } = await zones.open();
-    await page.goto(`${nodes[0].url}/#/cluster/failovers`);
+    await page.goto(`${nodes[0].url}/#/cluster/nodes`);
     await expect(health).toHaveText("3 of 3 nodes run. Writes are accepted.", slowly);
 
     await store.machines[1].kill("SIGQUIT");
-    await expect(health).toHaveText(
-      "3 of 3 nodes run. The log takes no writes. 1 of the log's 2 servers is down.",
-      slowly,
-    );
+    await expect(health).toHaveText("3 of 3 nodes run. The log takes no writes.", slowly);
+    await expect(facts).toContainText("1 of the log's 2 servers is down", slowly);
+    await tab("Failovers").click();
+    const incident = page.getByRole("button", { name: /its replica/ }).first();
+    await incident.click(slowly);
     await store.machines[1].start();
-    await expect(health).toHaveText("3 of 3 nodes run. Writes are accepted.", slowly);
-    await page.getByRole("button", { name: /its replica/ }).click();
     await expect(page.locator("#incident-story")).toHaveText(
       /^The log took no writes; its replica \S+ did not answer\. Writes were down for [\d.]+ s to [\d.]+ s\.$/,
+      slowly,
     );
+    await tab("Nodes").click();
+    await expect(health).toHaveText("3 of 3 nodes run. Writes are accepted.", slowly);
 
     store.sql(0, "ALTER SYSTEM RESET synchronous_standby_names");
     store.sql(0, "SELECT pg_reload_conf()");
     store.replication.unplug(true);
-    await expect(health).toContainText("1 of the log's 2 servers is behind", slowly);
+    await expect(facts).toContainText("1 of the log's 2 servers is behind", slowly);
 
     zones.promote();
-    await expect(page.locator("#health-facts")).toContainText(/The old primary \S+ still takes writes/, slowly);
+    await expect(facts).toContainText(/The old primary \S+ still takes writes/, slowly);
   } finally {
     await zones.end();
   }

@@ -48,6 +48,8 @@ test("the page follows one node, and shows the loss of a zone with its primary",
     await page.getByRole("button", { name: /zone a was lost/ }).click();
     await expect(page.locator("#incident-story")).toContainText("Losses are unknown: A has not reported");
 
+    await page.goto(`${zones.front.url}/#/cluster/nodes`);
+    await expect(facts).toContainText("All running nodes are in zone b");
     // HAProxy answers 503 once it has no node left.
     const refused = page.waitForResponse((it) => it.url().endsWith("/status") && it.status() === 503);
     await zones.nodes[1].kill();
