@@ -234,7 +234,7 @@ impl ViewDraft {
             .flat_map(|known| known.fields.iter().map(move |field| (known, field)))
             .filter(|(_, field)| field.is_number && field.sampled <= 2 * field.present)
             .filter(|(_, field)| meaning(field) != NumberMeaning::Label)
-            .filter(|(known, field)| !has_several_units(field, known))
+            .filter(|(known, field)| unit_fields(field, known).is_empty())
             .min_by_key(|(_, field)| (meaning(field), u64::MAX - field.different));
         let work = |field: &FieldFacts| {
             let path = field.path.clone();
@@ -284,11 +284,13 @@ pub(super) fn works(of: &TypeFields) -> Vec<Work> {
     [Work::Count].into_iter().chain(numbers.flat_map(of_field)).collect()
 }
 
-fn has_several_units(field: &FieldFacts, of: &TypeFields) -> bool {
-    let varied = of.fields.iter().filter(|it| 1 < it.different);
-    let mut dimensions =
-        varied.filter_map(|it| super::Dimension::of(&field_name(&it.path), &it.examples));
-    dimensions.any(|dimension| dimension.may_measure(&field_name(&field.path)))
+/// Returns the fields that give a number several currencies or units.
+pub(super) fn unit_fields<'t>(field: &FieldFacts, of: &'t TypeFields) -> Vec<&'t FieldFacts> {
+    let is_unit = |it: &&FieldFacts| {
+        let dimension = super::Dimension::of(&field_name(&it.path), &it.examples);
+        dimension.is_some_and(|dimension| dimension.may_measure(&field_name(&field.path)))
+    };
+    of.fields.iter().filter(|it| 1 < it.different).filter(is_unit).collect()
 }
 
 fn meaning(field: &FieldFacts) -> NumberMeaning {

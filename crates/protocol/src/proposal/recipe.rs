@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use super::draft::{plain, toml, works};
+use super::draft::{plain, toml, unit_fields, works};
 use super::{EVERY, Group, ViewDraft, Work, field_name, fields_of, groups};
 use crate::session::{FieldFacts, TypeFields};
 
@@ -211,6 +211,19 @@ impl Recipe {
         let first = &self.draft.group;
         let are_times = Group::TIMES.contains(first) && Group::TIMES.contains(second);
         !are_times && first.name() != second.name() && ![first, second].contains(&&Group::All)
+    }
+
+    /// Returns the name of the field with the currency or unit of its number, if one row mixes several.
+    pub fn mixed_unit(&self, of: &TypeFields) -> Option<String> {
+        let path = self.draft.work.field()?;
+        let number = of.fields.iter().find(|field| field.path == path)?;
+        let is_apart = |unit: &FieldFacts| {
+            let equals = format!("{} = ", unit.path);
+            self.groups().any(|group| group.key() == unit.path)
+                || self.filters.iter().any(|filter| filter.starts_with(&equals))
+        };
+        let mixed = unit_fields(number, of).into_iter().find(|unit| !is_apart(unit));
+        mixed.map(|unit| field_name(&unit.path))
     }
 
     fn groups(&self) -> impl Iterator<Item = &Group> {

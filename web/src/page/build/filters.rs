@@ -60,7 +60,14 @@ pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl 
         let all = chosen().into_iter().flat_map(|field| field.examples);
         all.map(|example| view! { <option value=example></option> }).collect_view()
     };
-    let none = || view! { <p class="hint">"These events have no fields."</p> };
+    let reason = move || {
+        if building.draft.with(Option::is_some) {
+            "These events have no fields."
+        } else {
+            "Write the condition in the text, or choose events above."
+        }
+    };
+    let none = move || view! { <p class="hint">{part(reason)}</p> };
     view! {
         <div class="chips">{part(move || filters.get().into_iter().map(chip).collect_view())}</div>
         <When is_true=move || of_type.with(|known| !known.fields.is_empty()) otherwise=none>

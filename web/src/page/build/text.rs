@@ -41,14 +41,20 @@ pub(super) fn TextPane(building: ViewBuilder) -> impl IntoView {
         let field = known.fields.iter().find(|field| field.path == path)?;
         let name = field_name(&path);
         Some(if field.present == field.sampled {
-            check(Tone::Ok, format!("All {} events have a {name}.", grouped(known.count)))
+            check(Tone::Ok, format!("All {} events have the field {name}.", grouped(known.count)))
         } else {
             let share = field.present * 100 / field.sampled.max(1);
-            check(Tone::Warn, format!("Only {share} % of the events have a {name}."))
+            check(Tone::Warn, format!("Only {share} % of the events have the field {name}."))
         })
     };
+    let units = move || {
+        let unit = draft.get()?.mixed_unit(&of_type()?)?;
+        let words = format!("This mixes numbers whose {unit} differs. Group or filter by {unit}.");
+        Some(check(Tone::Warn, words))
+    };
     let checks = move || {
-        let mut checks = Vec::from_iter(field());
+        let mut checks = Vec::from_iter(units());
+        checks.extend(field());
         if let (Some(preview), None) = (&*preview.read(), building.failure()) {
             checks.push(match preview.refused {
                 0 => check(Tone::Ok, "No event was refused.".to_owned()),

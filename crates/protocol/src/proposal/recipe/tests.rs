@@ -3,6 +3,7 @@ use everview_core::{Engine, Epoch, NewEvent, Timestamp};
 use super::{Comparison, Duration, Recipe, Unit, Way};
 use crate::proposal::draft::works;
 use crate::proposal::{EVERY, Group, ViewDraft, Work, fields, fields_of, groups};
+use crate::session::{FieldFacts, TypeFields};
 use everview_sync::definitions;
 
 /// Tickets: the minute, the stream, the type and the data of each event.
@@ -151,4 +152,24 @@ fn all_groupings_go_with_all_numbers() {
             }
         }
     }
+}
+
+#[test]
+fn currencies_are_mixed_unless_they_are_grouped_or_one_is_chosen() {
+    let amount =
+        FieldFacts { path: "data.amount".into(), is_number: true, ..FieldFacts::default() };
+    let currency = FieldFacts {
+        path: "data.currency".into(),
+        examples: ["EUR".into(), "JPY".into()].into(),
+        different: 2,
+        ..FieldFacts::default()
+    };
+    let known = TypeFields { fields: [amount, currency].into(), ..TypeFields::default() };
+    let mut sum = recipe("Paid", Group::Stream, Work::Sum("data.amount".into()));
+    assert_eq!(sum.mixed_unit(&known).as_deref(), Some("currency"));
+    sum.filters.push("data.currency = 'EUR'".into());
+    assert_eq!(sum.mixed_unit(&known), None);
+    sum.filters.clear();
+    sum.second = Some(Group::Field("data.currency".into()));
+    assert_eq!(sum.mixed_unit(&known), None);
 }
