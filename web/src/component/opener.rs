@@ -4,6 +4,7 @@ use leptos::prelude::*;
 use web_sys::HtmlInputElement;
 
 use crate::component::dialog::Dialog;
+use crate::reactive::react;
 
 /// Forms for a file, its URL, a server, and the simulated cluster.
 #[component]
@@ -37,6 +38,12 @@ pub(crate) fn Opener(
         asks_mapping.set(asks);
         on_ask_mapping.run(asks);
     };
+    // The choice holds for one opening.
+    react(move || {
+        if is_open.get() {
+            set_asking(false);
+        }
+    });
     let picked = move |input: HtmlInputElement| {
         if let Some(files) = input.files().filter(|files| 0 < files.length()) {
             is_open.set(false);

@@ -66,7 +66,7 @@ pub(super) struct Shell {
     posted: RefCell<VecDeque<File>>,
     /// True if files are sorted by time.
     pub(super) sorts_files: RefCell<bool>,
-    /// True if files ask for their mapping even if their workspace has one.
+    /// True if the next file asks for its mapping even if its workspace has one.
     pub(super) asks_mapping: Cell<bool>,
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
@@ -446,7 +446,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
         let source = task.opening.borrow().source();
         let workspace = workspaces::read(&source).await.unwrap_or_default();
         task.opening.borrow_mut().use_workspace(workspace);
-        if shell.asks_mapping.get() {
+        if shell.asks_mapping.take() {
             task.opening.borrow_mut().ask_for_mapping();
         }
     }

@@ -112,6 +112,12 @@ fn a_newer_file_gets_the_views_and_its_bookmarks_stay_with_their_events() {
     let problems = other.workspace.try_on(&mut other.engine);
     let expected = "view `regions_seen` reads `data.region`, which no event has".to_owned();
     assert!(problems.contains(&expected), "{problems:?}");
+
+    // The bookmarked event has other data here, and another position.
+    let renamed = newer_file(&orders(8).replace("region", "area"), stored.as_ref());
+    session.open(renamed);
+    session.note_file_events();
+    assert_eq!(session.state().bookmarks, [Bookmark { position: 5, name: "here".into() }]);
 }
 
 #[test]

@@ -20,25 +20,43 @@ pub(in crate::worker) struct StoredBookmark {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct EventFingerprint {
     time_ms: Option<i64>,
-    /// The digest of its type, stream and data.
+    event_type: String,
+    stream: String,
+    /// The digest of its data.
     digest: String,
 }
 
 impl EventFingerprint {
     fn at(log: &Log, position: u64) -> Option<Self> {
         let event = log.get(Position::new(position))?.to_new();
-        let content = [event.event_type, event.subject, event.data].join("\n");
-        let digest = Digest::of(content.as_bytes()).to_string();
-        Some(Self { time_ms: event.time.map(Timestamp::millis), digest })
+        Some(Self {
+            time_ms: event.time.map(Timestamp::millis),
+            event_type: event.event_type,
+            stream: event.subject,
+            digest: Digest::of(event.data.as_bytes()).to_string(),
+        })
     }
 
-    /// Returns the position of such an event, which is `likely` if that has one.
+    /// Returns the position of such an event, which is `likely` if that has one. Its data may differ,
+    /// as after a column was renamed, if no other event has its time, type and stream.
     fn find(&self, log: &Log, likely: u64) -> Option<u64> {
         // Times are compared first, since they are read far faster than data.
         let has_time =
             |at: &u64| log.time(Position::new(*at)).map(Timestamp::millis) == self.time_ms;
-        let all = [likely].into_iter().chain(1..=log.head().get());
-        all.filter(has_time).find(|at| Self::at(log, *at).as_ref() == Some(self))
+        if Self::at(log, likely).as_ref() == Some(self) {
+            return Some(likely);
+        }
+        let mut similar = Vec::new();
+        for at in (1..=log.head().get()).filter(has_time) {
+            let Some(other) = Self::at(log, at) else { continue };
+            if other == *self {
+                return Some(at);
+            }
+            if other.event_type == self.event_type && other.stream == self.stream {
+                similar.push(at);
+            }
+        }
+        similar.first().copied().filter(|_| similar.len() == 1)
     }
 }
 

@@ -111,7 +111,7 @@ fn a_record_of_version_1_is_read_and_a_later_one_is_refused() {
         "mappings":[{"mapping":{"event_type":"what"},"times":"day-first"}],
         "definitions":{"given":null,"text":"[views.a]\nsql = 'SELECT 1 AS n'"},
         "boards":"[{\"name\":\"Board\",\"tiles\":[]}]",
-        "bookmarks":[{"position":3,"name":"here","event":{"time_ms":5,"digest":"00"}}],
+        "bookmarks":[{"position":3,"name":"here","event":{"time_ms":5,"event_type":"T","stream":"s","digest":"00"}}],
         "known_misfits":[]}}"#;
     let record = WorkspaceRecord::from_bytes(text.as_bytes()).unwrap();
     assert_eq!(record.source, Source::File { name: "a.csv".into(), url: None });
