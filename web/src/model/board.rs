@@ -162,6 +162,12 @@ pub(crate) fn measures(view: &ViewFacts) -> Vec<Measure> {
     all
 }
 
+/// Returns true if a tile works out one number from a column that has several currencies or units.
+pub(crate) fn mixes_units(tile: &TileSpec, view: &ViewFacts) -> bool {
+    let column = view.columns.iter().find(|it| Some(&it.name) == tile.measure.column.as_ref());
+    tile.kind != Kind::Table && column.is_some_and(|it| it.has_mixed_units)
+}
+
 /// Changes the kind of a tile, and its size if the old one does not suit. A query begins as the `SELECT` that the tile had.
 pub(crate) fn set_kind(tile: &mut TileSpec, kind: Kind, sql: &str) {
     tile.size = match (tile.size, kind) {

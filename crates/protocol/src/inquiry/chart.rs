@@ -61,8 +61,7 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     // Bars of yen beside bars of dollars would compare nothing.
     let has_one_unit = |column: &usize| in_rows.is_empty() || !units.has(view, *column, &in_rows);
     let proposed = (names..columns.len()).filter(is_named).chain(names..columns.len());
-    let column =
-        wanted.filter(has_numbers).or_else(|| proposed.filter(has_numbers).find(has_one_unit))?;
+    let column = wanted.into_iter().chain(proposed).filter(has_numbers).find(has_one_unit)?;
     let bar = |(key, row): &(Key, Row)| {
         let value = row.get(column)?;
         let leading = row.get(..names)?;

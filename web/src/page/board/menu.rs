@@ -11,7 +11,7 @@ use web_sys::{HtmlSelectElement, KeyboardEvent};
 use super::alert::AlertForm;
 use super::tile::Slot;
 use crate::component::icon::Icon;
-use crate::model::board::{KINDS, SIZES, measure_name, measures, set_kind, time_name};
+use crate::model::board::{KINDS, SIZES, measure_name, measures, mixes_units, set_kind, time_name};
 use crate::model::unit::{UNITS, capital, words};
 use crate::reactive::part;
 
@@ -99,7 +99,10 @@ fn measure_choices(
     let named = |tile: TileSpec| match tile.measure.column {
         None if is_table => ("The view’s own order".to_owned(), tile),
         None => ("Number of rows".to_owned(), tile),
-        Some(_) => (capital(&measure_name(&tile, row_groups)), tile),
+        Some(_) => {
+            let mixes = if mixes_units(&tile, view) { " (mixes units)" } else { "" };
+            (capital(&measure_name(&tile, row_groups)) + mixes, tile)
+        }
     };
     let offered = measures(view).into_iter().filter(|it| !is_table || it.per == Divisor::One);
     let offered = offered.map(|it| with(Measure { by: own.by.clone(), ..it })).flat_map(|tile| {

@@ -67,3 +67,13 @@ fn the_bar_of_an_event_is_not_named_by_a_bare_position() {
     let page = chart(&engine, &query("records", None)).unwrap();
     assert_eq!(page.bars[0].label, "Event #3000");
 }
+
+#[test]
+fn amounts_in_several_currencies_are_not_compared_even_if_their_column_is_chosen() {
+    let mut engine = engine();
+    let sql = "SELECT CASE WHEN region = 'north' THEN 'JPY' ELSE 'USD' END AS currency, \
+               sum(revenue_cents) AS amount FROM revenue_by_region GROUP BY 1";
+    let views = format!("{VIEWS}\n[views.sums]\nsql = \"{sql}\"\n");
+    engine.define(&definitions::parse(&views).unwrap()).unwrap();
+    assert_eq!(chart(&engine, &query("sums", Some("amount"))), None);
+}
