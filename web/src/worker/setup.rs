@@ -6,7 +6,7 @@
 use std::io::{self, Read as _};
 use std::str::FromStr;
 
-use everview_core::{Capsule, ForkPlan};
+use everview_core::{Capsule, Digest, ForkPlan, Log, Position};
 use everview_protocol::session::ChosenMapping;
 use flate2::Compression;
 use flate2::read::{ZlibDecoder, ZlibEncoder};
@@ -36,6 +36,21 @@ pub(super) struct Setup {
     /// The fork that is shown, after those that it was made from.
     #[serde(serialize_with = "write_forks", deserialize_with = "read_forks")]
     pub(super) forks: Vec<(u64, ForkPlan)>,
+    /// For the what-if of a file, the result of [`anchors`].
+    pub(super) anchors: Option<String>,
+}
+
+/// Returns a digest of the events on which forks rest: those that the first one edits, and the last
+/// one before it was made. Edits name positions, which a newer file may give to other events.
+pub(super) fn anchors(forks: &[(u64, ForkPlan)], log: &Log) -> Option<String> {
+    let (_, plan) = forks.first()?;
+    let edited = plan.edits.iter().map(|edit| Position::new(edit.after.get() + edit.dropped));
+    let events = edited.chain([plan.head]).filter_map(|position| log.get(position));
+    let texts = events.map(|event| {
+        let time = event.time.map(|time| time.to_string()).unwrap_or_default();
+        [&time, event.event_type, event.subject, &event.data].join("\n")
+    });
+    Some(Digest::of(texts.collect::<Vec<_>>().join("\n").as_bytes()).to_string())
 }
 
 /// A text that is no setup.

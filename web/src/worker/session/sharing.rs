@@ -12,7 +12,7 @@ use super::{Session, SessionMode};
 use crate::model::place::Place;
 use crate::model::route::Route;
 use crate::worker::capsule::{CapsuleContent, make_capsule};
-use crate::worker::setup::{DamagedSetup, Setup};
+use crate::worker::setup::{DamagedSetup, Setup, anchors};
 
 /// The reason why a capsule cannot be made.
 const TOO_MANY: &str =
@@ -98,6 +98,7 @@ impl Session {
             return Setup::default();
         }
         let is_file = !self.source.goes_on();
+        let forks = self.fork_set.lineage();
         Setup {
             mappings: self.workspace().mappings.clone(),
             keeps_order: is_file && self.fork_set.root().log().disorder().is_some(),
@@ -105,7 +106,8 @@ impl Session {
             definitions: (is_file || self.workspace().definitions.is_some())
                 .then(|| self.definitions.clone()),
             boards: self.workspace().boards.clone(),
-            forks: self.fork_set.lineage(),
+            anchors: anchors(&forks, self.fork_set.root().log()).filter(|_| is_file),
+            forks,
         }
     }
 
@@ -195,8 +197,8 @@ impl Session {
 
     /// Shows the what-if of a link, or the log itself if it has none.
     fn show_what_if(&mut self, setup: Result<Setup, DamagedSetup>) -> Reply {
-        let forks = match setup {
-            Ok(setup) => setup.forks,
+        let Setup { forks, anchors: expected, .. } = match setup {
+            Ok(setup) => setup,
             Err(error) => return Reply::Impossible(error.to_string()),
         };
         if forks.is_empty() {
@@ -204,6 +206,9 @@ impl Session {
         }
         if self.absence().is_some() {
             return Reply::Impossible("its what-if needs the log, which this tab lacks".into());
+        }
+        if expected.is_some() && expected != anchors(&forks, self.fork_set.root().log()) {
+            return Reply::Impossible("its what-if was made on a file with other events".into());
         }
         if self.mode.remote().is_some() {
             self.take_over_partly();

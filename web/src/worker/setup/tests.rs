@@ -26,6 +26,7 @@ fn some_setup(rng: &mut Rng) -> Setup {
         definitions: (rng.below(2) == 0).then(|| some_text(rng)),
         boards: if rng.below(2) == 0 { String::new() } else { some_text(rng) },
         forks: (1..=rng.below(4)).map(|number| some_fork(rng, number)).collect(),
+        anchors: (rng.below(2) == 0).then(|| some_text(rng)),
     }
 }
 

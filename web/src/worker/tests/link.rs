@@ -59,6 +59,17 @@ fn a_what_if_that_does_not_fit_leaves_those_of_the_receiver() {
 }
 
 #[test]
+fn a_what_if_is_made_again_on_a_longer_file_but_not_on_events_that_have_moved() {
+    let link = link_after(&mut file(&orders(20)), &[WhatIf::Without { position: 4 }]);
+    assert_eq!(follow(&mut file(&orders(30)), &link), Reply::Place(Some(1)));
+
+    let longer = orders(30);
+    let mut moved = file(longer.split_once('\n').unwrap().1);
+    assert!(matches!(follow(&mut moved, &link), Reply::Impossible(_)));
+    assert_eq!(moved.state().forks, []);
+}
+
+#[test]
 fn a_simulation_goes_on_until_it_has_the_events_of_a_link() {
     let mut sender = simulated(3);
     (0..70).for_each(|_| sender.advance(97));
