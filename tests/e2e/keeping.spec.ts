@@ -82,7 +82,7 @@ test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await expect(page.getByText("Deleted from this browser")).toBeVisible();
   await expect(page).toHaveURL(/src=file:orders/);
   await page.reload();
-  await expect(page.getByRole("alert")).toContainText("this browser keeps no session of that name");
+  await expect(page.getByRole("alert")).toContainText("Open the file orders.ndjson: this browser does not have its events");
   await expect(source(page)).toHaveText("Nothing open");
 });
 

@@ -95,7 +95,7 @@ test("a file shows nothing simulated, and keeps its address when a link fails", 
     ["cluster/study", "Main board"],
     ["chaos", "Main board"],
     ["commands", "A file takes no commands"],
-    ["views?src=file:gone.ndjson", "gone.ndjson could not be opened"],
+    ["views?src=file:gone.ndjson", "Open the file gone.ndjson"],
   ] as const) {
     await page.goto(`/#/${place}`);
     await expect(page.getByRole("main")).toContainText(words);

@@ -107,7 +107,7 @@ async function openPayments(page: Page, stream: string, view: string): Promise<v
 
 async function dropPayments(page: Page, bytes = PAYMENTS): Promise<void> {
   await expect(page.getByRole("main")).toContainText(NAME);
-  await expect(page.getByRole("alert")).toContainText("could not be opened");
+  await expect(page.getByRole("alert")).toContainText(`Open the file ${NAME}`);
   await pick(page, NAME, bytes);
 }
 
@@ -236,6 +236,11 @@ test.describe("a place", { tag: "@firefox" }, () => {
     await dropPayments(receiver, csv(ROWS.with(3, "di,south,8")));
     await expect(said(receiver)).toContainText("diverged");
     await expect(said(receiver)).toContainText("The what-if’s views at #4 are not those that the sender saw.");
+    await pick(receiver, NAME, csv(ROWS.slice(1)));
+    await expect(receiver.getByRole("alert")).toContainText("its what-if was made on a file with other events");
+    await expect(where(receiver)).not.toContainText("What if");
+    await pick(receiver, NAME, PAYMENTS);
+    await expectSame(receiver, page);
 
     await page.goto("about:blank");
     await page.goto(link.slice(0, -40));

@@ -433,6 +433,7 @@ impl Store {
                 self.notice.set(Some(text));
             }
             Update::OpeningFailed { name, reason, .. } => self.receive_failure(&name, &reason),
+            Update::FileNeeded(text) => self.ask_for_file(text),
             Update::Notice(text) => self.notice.set(Some(text)),
             Update::Warning(warning) => self.warning.set(Some(warning)),
             Update::Setup(setup) => self.sharing().setup.set(setup),

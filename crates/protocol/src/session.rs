@@ -523,6 +523,8 @@ pub enum Update {
         /// True if the events so far are shown.
         is_shown: bool,
     },
+    /// The events of a file are not in this browser, for the reason in this sentence. The open log stays.
+    FileNeeded(String),
     /// A problem for the user, as a sentence.
     Notice(String),
     /// A message about something that has not failed.

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::component::workspaces::RecentWorkspaces;
+use crate::component::workspaces::{ChooseFile, RecentWorkspaces};
 use crate::model::route::{ClusterSection, Page, SourceLink};
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -77,13 +77,22 @@ pub(super) fn NothingOpen() -> impl IntoView {
     let back = move || wanted.get().and_then(|_| way_back(store, "button button-quiet"));
     // Reloading fails only where it is forbidden. The button does nothing then.
     let again = |_| drop(location().reload());
+    let first_way = move || {
+        match wanted.get() {
+        Some(SourceLink::File(name)) => {
+            view! { <ChooseFile name class="button button-strong file-button" /> }.into_any()
+        }
+        _ => view! { <button type="button" class="button button-strong" on:click=again>"Try again"</button> }
+            .into_any(),
+    }
+    };
     view! {
         <When is_true=store.origin().is_stranded otherwise=waiting>
             <div class="page ways-on">
                 <h1 class="answer"><b>"Nothing is open."</b></h1>
                 <p class="says">{Signal::derive(hint)}</p>
                 <div class="row">
-                    <button type="button" class="button button-strong" on:click=again>"Try again"</button>
+                    {part(first_way)}
                     {choose(store)}
                     {part(back)}
                 </div>

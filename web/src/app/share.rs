@@ -117,15 +117,15 @@ fn ways(capsule: SharedCapsule) -> impl IntoView + use<> {
 /// Shows if the views of an opened link or capsule are those that its sender saw.
 #[component]
 pub(super) fn CapsuleBar() -> impl IntoView {
-    let comparison = expect_context::<Store>().sharing().comparison;
+    let sharing = expect_context::<Store>().sharing();
     let bar = move || {
-        comparison.get().map(|found| {
+        sharing.comparison.get().map(|found| {
             let tone = if found.is_reproduced { Tone::Ok } else { Tone::Crit };
             view! {
                 <div class="what-if-bar">
                     <Badge tone=Signal::stored(tone) word=Signal::stored(found.label) />
                     <span class="what-if-words">{found.sentence}</span>
-                    <button type="button" class="button" on:click=move |_| comparison.set(None)>
+                    <button type="button" class="button" on:click=move |_| sharing.dismiss()>
                         "Dismiss"
                     </button>
                 </div>

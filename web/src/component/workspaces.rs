@@ -28,7 +28,7 @@ pub(crate) fn RecentWorkspaces() -> impl IntoView {
             view! {
                 <section class="recent-workspaces">
                     <h2>"Recent workspaces"</h2>
-                    {table(store, all, None)}
+                    {table(all, None)}
                 </section>
             }
         })
@@ -50,7 +50,7 @@ pub(crate) fn ManagedWorkspaces() -> impl IntoView {
         .into_any(),
         Some(Ok(all)) => view! {
             <p>{limits(&all)}</p>
-            {(!all.workspaces.is_empty()).then(|| table(store, all.workspaces, Some(doomed)))}
+            {(!all.workspaces.is_empty()).then(|| table(all.workspaces, Some(doomed)))}
         }
         .into_any(),
     }
@@ -103,11 +103,7 @@ fn limits(all: &ListedWorkspaces) -> String {
 }
 
 /// Lists workspaces. With `doomed`, each has a button that asks for its deletion.
-fn table(
-    store: Store,
-    all: Vec<ListedWorkspace>,
-    doomed: Option<RwSignal<Option<ListedWorkspace>>>,
-) -> AnyView {
+fn table(all: Vec<ListedWorkspace>, doomed: Option<RwSignal<Option<ListedWorkspace>>>) -> AnyView {
     let zone = Zone::of_page();
     let row = |workspace: ListedWorkspace| {
         let ListedWorkspace { source, work, cached, needs_file, used_ms } = workspace.clone();
@@ -119,7 +115,7 @@ fn table(
         });
         view! {
             <tr>
-                <th scope="row">{way_in(store, &source, needs_file)}</th>
+                <th scope="row">{way_in(&source, needs_file)}</th>
                 <td>{work}</td>
                 <td class="number">{events.unwrap_or_else(|| "none".into())}</td>
                 <td>{move || zone.date(used_ms).with_time()}</td>
@@ -147,7 +143,7 @@ fn table(
 }
 
 /// Leads into a workspace: by a link, or by its file if its events are gone.
-fn way_in(store: Store, source: &Source, needs_file: bool) -> AnyView {
+fn way_in(source: &Source, needs_file: bool) -> AnyView {
     let text = name(source);
     if source.page().is_some() {
         return view! { {text}" "<small class="hint">"Open it from the page."</small> }.into_any();
@@ -156,21 +152,25 @@ fn way_in(store: Store, source: &Source, needs_file: bool) -> AnyView {
         let route = Route { source: Some(SourceLink::of(source)), ..Route::default() };
         return view! { <a href=route.to_string()>{text}</a> }.into_any();
     }
-    let label = format!("Choose the file of {text}");
-    let own = text.clone();
+    view! { {text.clone()}" "<ChooseFile name=text class="button file-button" /> }.into_any()
+}
+
+/// A button that opens a file under the name of a workspace or a link, whatever it is called now.
+#[component]
+pub(crate) fn ChooseFile(name: String, class: &'static str) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let label = format!("Choose the file of {name}");
     let picked = move |input: HtmlInputElement| {
         if let Some(files) = input.files() {
-            store.open_files_as(&files, Some(own.clone()));
+            store.open_files_as(&files, Some(name.clone()));
         }
     };
     view! {
-        {text}" "
-        <label class="button file-button">
+        <label class=class>
             "Choose its file…"
             <input type="file" multiple class="visually-hidden" aria-label=label on:change:target=move |event| picked(event.target()) />
         </label>
     }
-    .into_any()
 }
 
 /// Asks what to do with a file whose events do not fit its workspace.

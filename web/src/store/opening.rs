@@ -1,6 +1,6 @@
 //! Opening files, URLs, servers and simulations.
 
-use everview_protocol::session::{ChosenMapping, Reply, Request, Source, StepState};
+use everview_protocol::session::{ChosenMapping, Reply, Request, Source, StepState, Warning};
 use leptos::prelude::*;
 
 use super::Store;
@@ -112,6 +112,11 @@ impl Store {
 
     pub(super) fn receive_failure(self, name: &str, reason: &str) {
         self.give_up(format!("{name} could not be opened: {reason}."));
+    }
+
+    pub(super) fn ask_for_file(self, text: String) {
+        self.warning.set(Some(Warning { word: "file needed".into(), text }));
+        self.stay();
     }
 
     fn give_up(self, notice: String) {

@@ -25,7 +25,7 @@ pub(crate) struct Sharing {
     pub(super) setup: RwSignal<String>,
     /// The place that the user opened, until it is shown.
     pub(super) wanted: RwSignal<Option<Place>>,
-    /// The place of a link whose source did not open. Its file may yet be dropped.
+    /// The place of a link whose source did not open, or has other events. Its file may yet be dropped.
     pub(super) missed: StoredValue<Option<Place>>,
     /// The place for which the next source is opened.
     next: StoredValue<Option<Place>>,
@@ -58,6 +58,12 @@ impl Default for Sharing {
 }
 
 impl Sharing {
+    /// Forgets the last link, and its comparison.
+    pub(crate) fn dismiss(self) {
+        self.missed.set_value(None);
+        self.comparison.set(None);
+    }
+
     /// Reads the text of the address bar.
     pub(super) fn receive(self, text: &str) -> Place {
         self.secret.with_value(|secret| Place::from(text).received_by(secret))
@@ -102,7 +108,7 @@ impl Store {
     /// Tells the worker the link for which a source is opened, or that there is none.
     pub(super) fn announce_place(self) {
         let place = self.sharing().next.try_update_value(Option::take).flatten();
-        self.sharing().missed.set_value(None);
+        self.sharing().dismiss();
         self.sharing().wanted.set(place.clone());
         match place.filter(Place::is_more_than_route) {
             Some(place) => self.await_link(place.to_link(), place),
@@ -118,6 +124,7 @@ impl Store {
 
     fn await_link(self, link: ExpectedLink, mut place: Place) {
         self.ask(Request::Expect(Some(link)), move |reply| {
+            let received = place.clone();
             place.route.fork = match reply {
                 Reply::Place(fork) => fork.or(place.route.fork),
                 Reply::Impossible(reason) => {
@@ -130,6 +137,7 @@ impl Store {
             let is_foreign = place.signature.is_none() && !place.setup.is_empty();
             self.sharing().is_borrowed.set_value(is_foreign && untrack(|| self.goes_on()));
             self.sharing().wanted.set(None);
+            self.sharing().missed.set_value(Some(received));
             self.show_shared(place, None);
         });
     }
@@ -172,7 +180,11 @@ impl Store {
             else {
                 return;
             };
-            self.sharing().comparison.set(Comparison::of(&place, &found, capsule));
+            let comparison = Comparison::of(&place, &found, capsule);
+            if comparison.as_ref().is_none_or(|it| it.is_reproduced) {
+                self.sharing().missed.set_value(None);
+            }
+            self.sharing().comparison.set(comparison);
         });
     }
 

@@ -58,6 +58,9 @@ const TICK_MS: u32 = 100;
 /// The maximum number of bytes that a capsule unpacks to.
 const MAX_CAPSULE_BYTES: u64 = 64 << 20;
 
+/// The usual reason to ask for the file that a link names.
+const NOT_KEPT: &str = "this browser does not have its events";
+
 /// The state of the worker.
 pub(super) struct Shell {
     port: Port,
@@ -243,8 +246,9 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
             _ if *shell.opening.borrow() != number => {}
             Err(RecordStoreError::Unknown) if name == EXAMPLE => open_example(&shell),
             Err(RecordStoreError::Unknown) if workspace.is_some() => {
-                fail(&shell, &name, &RecordStoreError::Evicted);
+                ask_for_file(&shell, &name, "this browser has its workspace, but not its events");
             }
+            Err(RecordStoreError::Unknown) => ask_for_file(&shell, &name, NOT_KEPT),
             Ok((about, events)) => match saved_session::reopen(&about, &events, workspace) {
                 Ok(opened) => place(&shell, opened),
                 Err(error) => fail(&shell, &name, &error),
@@ -556,6 +560,12 @@ fn fail_reading(shell: &Rc<Shell>, task: &OpenTask, error: &dyn Error) {
 
 fn fail(shell: &Shell, name: &str, error: &dyn Error) {
     send_failure(shell, name, false, error);
+}
+
+fn ask_for_file(shell: &Shell, name: &str, reason: &str) {
+    shell.port.send(WorkerMessage::Update(Update::Opening(None)));
+    let text = format!("Open the file {name}: {reason}.");
+    shell.port.send(WorkerMessage::Update(Update::FileNeeded(text)));
 }
 
 fn send_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use everview_protocol::session::Source;
 
 use super::record_store::{self, RecordStoreError};
-use super::{EXAMPLE, Shell, fail, open_example, place, workspaces};
+use super::{EXAMPLE, NOT_KEPT, Shell, ask_for_file, fail, open_example, place, workspaces};
 use crate::worker::opening::{FileOpener, OpenedLog};
 use crate::worker::saved_session::{self, ReopenError};
 use crate::worker::setup::Setup;
@@ -19,9 +19,7 @@ enum CachedEventsError {
     Store(#[from] RecordStoreError),
     #[error(transparent)]
     Reopen(#[from] ReopenError),
-    #[error(
-        "the link reads it with other fields or in another order: open the file again. Your own work on it stays"
-    )]
+    #[error("the link reads it with other fields or in another order. Your own work on it stays")]
     ReadOtherwise,
 }
 
@@ -50,6 +48,12 @@ pub(super) async fn reopen(shell: &Rc<Shell>, number: u32, name: &str, setup: &S
         _ if *shell.opening.borrow() != number => {}
         Ok(opened) => place(shell, opened),
         Err(_) if name == EXAMPLE => open_example(shell),
+        Err(CachedEventsError::Store(RecordStoreError::Unknown)) => {
+            ask_for_file(shell, name, NOT_KEPT);
+        }
+        Err(error @ CachedEventsError::ReadOtherwise) => {
+            ask_for_file(shell, name, &error.to_string());
+        }
         Err(error) => fail(shell, name, &error),
     }
 }

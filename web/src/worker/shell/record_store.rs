@@ -53,9 +53,6 @@ pub(super) enum RecordStoreError {
     /// There is no session of that name.
     #[error("this browser keeps no session of that name: open the file again")]
     Unknown,
-    /// Only the workspace of that name is there.
-    #[error("this browser has its workspace, but not its events: open the file again")]
-    Evicted,
     /// A workspace cannot be read.
     #[error(transparent)]
     Workspace(#[from] WorkspaceError),

@@ -48,7 +48,7 @@ pub(in crate::worker) fn merge_definitions(
                     Some(declaration) => {
                         text = with_view(&text, &copy, Some(&declaration));
                         notices.push(format!(
-                            "The view “{name}” was also changed elsewhere. Your version is “{copy}”."
+                            "The view “{name}” was also changed elsewhere, and shows that change. Your version is “{copy}”."
                         ));
                     }
                     None => unplaced.push(other.clone()),
