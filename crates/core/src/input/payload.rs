@@ -1,8 +1,10 @@
 //! Unpacks data that is JSON inside a string or in base64.
 
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::ops::Range;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 
 use crate::encoding::json::{Json, may_hold_json};
 
@@ -57,25 +59,9 @@ fn with_data(record: &str) -> Option<String> {
 /// Decodes a text from base64, in the usual or the URL-safe alphabet.
 #[inline(never)]
 fn decoded(base64: &str) -> Option<String> {
-    let digits = base64.trim_ascii().trim_end_matches('=').as_bytes();
-    let mut out = Vec::with_capacity(digits.len() / 4 * 3 + 2);
-    for group in digits.chunks(4) {
-        let mut bits = 0_u32;
-        for digit in group {
-            let value = match digit {
-                b'A'..=b'Z' => digit - b'A',
-                b'a'..=b'z' => digit - b'a' + 26,
-                b'0'..=b'9' => digit - b'0' + 52,
-                b'+' | b'-' => 62,
-                b'/' | b'_' => 63,
-                _ => return None,
-            };
-            bits = bits << 6 | u32::from(value);
-        }
-        let bytes = (bits << (6 * (4 - group.len()))).to_be_bytes();
-        out.extend_from_slice(&bytes[1..group.len().max(1)]);
-    }
-    String::from_utf8(out).ok()
+    let digits = base64.trim_ascii().trim_end_matches('=');
+    let engine = if digits.contains(['-', '_']) { &URL_SAFE_NO_PAD } else { &STANDARD_NO_PAD };
+    String::from_utf8(engine.decode(digits).ok()?).ok()
 }
 
 #[cfg(test)]

@@ -125,11 +125,12 @@ impl PageCursor<LastRow> {
         }
         let check = checksum(&out).to_le_bytes();
         out.extend_from_slice(&check);
-        hex(&out)
+        hex::encode(out)
     }
 
     pub(super) fn decode(text: &str) -> Result<Self, CursorError> {
-        let bytes = from_hex(text).ok_or(damaged("it has other characters than 0-9 and a-f"))?;
+        let bytes =
+            hex::decode(text).map_err(|_| damaged("it has other characters than 0-9 and a-f"))?;
         let (bytes, check) = bytes.split_last_chunk().ok_or(damaged("it is too short"))?;
         if u64::from_le_bytes(*check) != checksum(bytes) {
             return Err(damaged("its checksum does not fit"));
@@ -163,22 +164,6 @@ const fn damaged(detail: &'static str) -> CursorError {
 #[expect(clippy::cast_possible_truncation, reason = "half of a digest is one")]
 pub(super) fn checksum(bytes: &[u8]) -> u64 {
     Digest::of(bytes).to_u128() as u64
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let digit = |nibble: u8| char::from_digit(nibble.into(), 16).unwrap_or('0');
-    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
-}
-
-fn from_hex(text: &str) -> Option<Vec<u8>> {
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        _ => None,
-    };
-    let (pairs, rest) = text.as_bytes().as_chunks::<2>();
-    let byte = |[high, low]: &[u8; 2]| Some(digit(*high)? << 4 | digit(*low)?);
-    rest.is_empty().then(|| pairs.iter().map(byte).collect())?
 }
 
 fn write_values(values: &[Value], out: &mut Vec<u8>) {
@@ -258,7 +243,7 @@ impl<'a> CursorRest<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{CursorError, LastRow, PageCursor, RowValues, checksum, from_hex, hex};
+    use super::{CursorError, LastRow, PageCursor, RowValues, checksum};
     use crate::{Digest, Position, Value};
     use alloc::string::String;
 
@@ -298,11 +283,14 @@ mod tests {
 
     #[test]
     fn a_cursor_of_another_version_is_refused_with_its_number() {
-        let mut bytes = from_hex(&cursor().encode()).unwrap();
+        let mut bytes = hex::decode(cursor().encode()).unwrap();
         bytes[0] = 9;
         bytes.truncate(bytes.len() - 8);
         let check = checksum(&bytes).to_le_bytes();
         bytes.extend_from_slice(&check);
-        assert_eq!(PageCursor::decode(&hex(&bytes)), Err(CursorError::Version { found: 9 }));
+        assert_eq!(
+            PageCursor::decode(&hex::encode(&bytes)),
+            Err(CursorError::Version { found: 9 })
+        );
     }
 }

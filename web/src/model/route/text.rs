@@ -1,9 +1,10 @@
 //! Writes a route as text, and reads it back.
 
-use core::fmt::{self, Write as _};
+use core::fmt;
 
 use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::{
     Bookmark, Breakpoint, ClusterSection, MeasureChoice, Page, RangeChoice, Route, SelectedFigure,
@@ -265,43 +266,22 @@ fn source_from_text(text: &str) -> Option<SourceLink> {
     (!text.is_empty()).then(|| SourceLink::Url(text.into()))
 }
 
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'~')
+    .remove(b':')
+    .remove(b'/')
+    .remove(b',')
+    .remove(b'@');
+
 /// Percent-encodes characters with a meaning in URLs, and those that are not ASCII.
 fn encoded(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z'
-            | b'a'..=b'z'
-            | b'0'..=b'9'
-            | b'-'
-            | b'_'
-            | b'.'
-            | b'~'
-            | b':'
-            | b'/'
-            | b','
-            | b'@' => out.push(char::from(byte)),
-            // Writing to a String cannot fail.
-            _ => drop(write!(out, "%{byte:02X}")),
-        }
-    }
-    out
+    utf8_percent_encode(text, RESERVED).collect()
 }
 
 /// Reverses [`encoded`]. Malformed escapes stay as they are.
 fn decoded(text: &str) -> String {
-    let bytes = text.as_bytes();
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while let Some(&byte) = bytes.get(at) {
-        let code = text.get(at + 1..at + 3).and_then(|code| u8::from_str_radix(code, 16).ok());
-        if let (b'%', Some(code)) = (byte, code) {
-            out.push(code);
-            at += 3;
-        } else {
-            out.push(byte);
-            at += 1;
-        }
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }

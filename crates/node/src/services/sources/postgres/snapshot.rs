@@ -139,9 +139,7 @@ async fn send_tables(
 }
 
 fn from_hex(text: &str) -> Result<Vec<u8>, SourceError> {
-    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    let bytes: Option<_> = (0..text.len()).step_by(2).map(byte).collect();
-    bytes.ok_or(SourceError::Unexpected("hexadecimal digits"))
+    hex::decode(text).map_err(|_| SourceError::Unexpected("hexadecimal digits"))
 }
 
 /// Fails when DDL waits for the process of a copy. All queries of the application would queue behind it.
