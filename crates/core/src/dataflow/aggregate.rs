@@ -489,9 +489,7 @@ pub(super) fn part(
     }
     let value = dictionary.value(cell);
     let Some(number) = value.as_decimal() else {
-        let expected = "a number";
-        let found = value.kind();
-        return Err(EvaluateError::Type { operation: "SUM", expected, found });
+        return Err(EvaluateError::no_number("SUM", &value));
     };
     let unit = 10_i128.pow(number.scale());
     let whole = number.mantissa() / unit;

@@ -121,8 +121,9 @@ fn events_of_old_versions_are_upcast_before_views_see_them() {
     let mut refused = engine(&views, &[old("a", r#"{"euros":"ten"}"#), EVENTS[0]]);
     assert_eq!(
         quarantine(&refused),
-        ["#1 from `Placed.v1` to `Placed`: compute.total: `+` expected a number, found text; \
-             write CAST(… AS DECIMAL)"]
+        [
+            "#1 from `Placed.v1` to `Placed`: compute.total: `+` expected a number, found text that is no plain number"
+        ]
     );
     assert_eq!(rows(&refused, "orders"), ["a placed north 10"]);
     views

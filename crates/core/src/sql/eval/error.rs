@@ -2,6 +2,8 @@
 
 use alloc::string::String;
 
+use crate::{Decimal, Value};
+
 /// An error while evaluating an expression. No row was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -57,6 +59,16 @@ pub enum EvaluateError {
 }
 
 impl EvaluateError {
+    /// Returns the error for a value that is no number. It advises `CAST` only where that works.
+    #[cold]
+    pub(crate) fn no_number(operation: &'static str, value: &Value) -> Self {
+        let found = match value {
+            Value::Text(text) if text.parse::<Decimal>().is_err() => "text that is no plain number",
+            value => value.kind(),
+        };
+        Self::Type { operation, expected: "a number", found }
+    }
+
     /// Returns the error for a text that an operation cannot read.
     pub(super) fn misread(operation: &'static str, expected: &'static str, text: &str) -> Self {
         Self::Text { operation, expected, text: text.chars().take(60).collect() }

@@ -76,7 +76,7 @@ impl Function {
     }
 
     fn number(self, value: &Value) -> Result<Decimal, EvaluateError> {
-        value.as_decimal().ok_or_else(|| self.wrong("a number", value))
+        value.as_decimal().ok_or_else(|| EvaluateError::no_number(self.name(), value))
     }
 
     fn cast(self, kind: CastType, value: &Value) -> Result<Value, EvaluateError> {

@@ -131,8 +131,7 @@ fn whole(operator: Operator, a: i64, b: i64) -> Result<i64, EvaluateError> {
 pub(super) fn arithmetic(operator: Operator, a: &Value, b: &Value) -> Result<Value, EvaluateError> {
     let operation = operator.symbol();
     let number = |value: &Value| {
-        let found = value.kind();
-        value.as_decimal().ok_or(EvaluateError::Type { operation, expected: "a number", found })
+        value.as_decimal().ok_or_else(|| EvaluateError::no_number(operation, value))
     };
     if let (Some(a), Some(b)) = (integer(a), integer(b))
         && operator != Operator::Divide

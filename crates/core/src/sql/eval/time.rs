@@ -105,8 +105,9 @@ impl Function {
                 (Some(micros), _) => micros,
                 (None, DateModifier::UnixEpoch) => {
                     let seconds = dictionary.value(moment);
-                    let seconds =
-                        seconds.as_decimal().ok_or_else(|| self.wrong("a number", &seconds))?;
+                    let seconds = seconds
+                        .as_decimal()
+                        .ok_or_else(|| EvaluateError::no_number(self.name(), &seconds))?;
                     let micros = seconds.checked_mul(SECOND.into()).map(Decimal::trunc);
                     micros.and_then(Decimal::to_i64).ok_or_else(overflow)?
                 }

@@ -58,7 +58,7 @@ fn rows_for_which_the_condition_cannot_be_computed_are_counted() {
     let answer = with_three_events().get("/views/orders?where=region*2%3E1").1;
 
     assert_eq!((&answer["rows"], &answer["errors"]), (&json!([]), &json!(1)));
-    assert!(answer["error"].as_str().unwrap().contains("CAST"), "{answer}");
+    assert!(answer["error"].as_str().unwrap().contains("expected a number"), "{answer}");
 }
 
 #[test]
