@@ -197,9 +197,23 @@ impl ForkSet {
         }
     }
 
+    /// Deletes the forks that were made from events after a position, and returns their names.
+    pub(super) fn discard_after(&mut self, position: Position) -> Vec<String> {
+        let mut plans = self.plans();
+        plans.retain(|(_, plan)| plan.parent.is_none() && position < plan.head);
+        for (number, _) in &plans {
+            self.discard(*number);
+        }
+        plans.into_iter().map(|(_, plan)| plan.name).collect()
+    }
+
     /// Makes all forks again after the views of the log itself have changed.
     pub(super) fn make_again(&mut self) {
-        let mut plans = self.plans();
+        self.make_from(self.plans());
+    }
+
+    /// Replaces all forks by those of some plans.
+    pub(super) fn make_from(&mut self, mut plans: Vec<(u64, ForkPlan)>) {
         if !plans.is_empty() && self.update_trunk().is_err() {
             plans.clear();
         }

@@ -38,7 +38,8 @@ export function inspect(db: Everview, options: InspectOptions = {}): () => void 
   let linked: { name: string; link: DashboardLink; window: Window } | undefined;
   const button = new DashboardButton(page, () => {
     // A dashboard that shows another source is found by its name, and comes back to this page.
-    const shown = linked && !linked.link.isClosed ? linked.window : window.open(url, WINDOW_NAME);
+    const shown =
+      linked && !linked.link.isClosed && !linked.window.closed ? linked.window : window.open(url, WINDOW_NAME);
     if (shown) shown.focus();
     else console.warn("everview: the browser has blocked the window of the dashboard");
   });

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use everview_core::{DefineError, Engine, Format, Mapping, MappingError, Position, Reader};
-use everview_protocol::session::Source;
+use everview_protocol::session::{Source, Update, Warning, WorkerMessage};
 use everview_sync::definitions::{self, DefinitionsError};
 use everview_sync::devtools::{
     LogStart, LogTail, MAX_MESSAGE_BYTES, PageMessage, PageState, VERSION,
@@ -23,6 +23,7 @@ use crate::model::json_tree::indented;
 use crate::worker::cluster::LogUpdate;
 use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use crate::worker::saved_session::ReadReport;
+use crate::worker::setup::anchors;
 use crate::worker::workspace::Workspace;
 use recording::Recording;
 use shared_playhead::SharedPlayhead;
@@ -237,6 +238,7 @@ impl Session {
         let news = if after < engine.head() { LogUpdate::Rewind(after) } else { LogUpdate::Events };
         let received = copy.receive(engine, tail);
         self.fork_set.note_rewind(after);
+        self.end_forks_after(after);
         self.follow_log(Position::START, position, news).map_err(full)?;
         received.map(|()| None)
     }
@@ -264,6 +266,15 @@ impl Session {
             copy.playhead = earlier.playhead.restarted();
         }
         let list = std::mem::take(&mut self.list);
+        let mut plans = Vec::new();
+        if is_same {
+            let has_moved =
+                |it: &[_]| anchors(it, self.fork_set.root().log()) != anchors(it, engine.log());
+            if self.fork_set.plans().chunks(1).any(|it| it[0].1.parent.is_none() && has_moved(it)) {
+                self.end_forks_after(Position::START);
+            }
+            plans = self.fork_set.plans();
+        }
         let forks = Vec::new();
         self.open(OpenedLog {
             source,
@@ -277,10 +288,23 @@ impl Session {
         if copy.recorded_view().is_some() {
             self.fork_set.leave_out_registered_views();
         }
+        self.fork_set.make_from(plans);
         self.mode = SessionMode::Page(copy);
         if is_same {
             self.list = list;
             self.list.restart();
+        }
+    }
+
+    /// Ends the what-ifs on events that the page no longer has, since there is nothing to compare them with.
+    fn end_forks_after(&mut self, position: Position) {
+        let names = self.fork_set.discard_after(position);
+        if !names.is_empty() {
+            self.invalidate_caches();
+            let text =
+                format!("The page has taken back events, so this has ended: {}.", names.join("; "));
+            let warning = Warning { word: "what-if".into(), text };
+            self.outbox.push(WorkerMessage::Update(Update::Warning(warning)));
         }
     }
 }

@@ -212,3 +212,19 @@ fn a_message_that_does_not_fit_stops_the_copy_until_the_page_starts_again() {
         check(&mut session, "recorded", &log);
     }
 }
+
+#[test]
+fn a_what_if_outlasts_a_reload_of_the_page_but_not_its_events() {
+    let log = [(1, 1, 5), (2, 1, 7), (3, 2, 9)];
+    let mut session = linked(&log[..2]);
+    reply(&mut session, Request::Fork(WhatIf::Without { position: 1 }));
+    link(&mut session, &log);
+    send(&mut session, &tail(&log[..2], 2));
+    assert_eq!(session.state().forks.len(), 1);
+    send(&mut session, &tail(&log[..1], 1));
+    assert_eq!(session.state().forks, []);
+
+    reply(&mut session, Request::Fork(WhatIf::Without { position: 1 }));
+    link(&mut session, &log[1..]);
+    assert_eq!(session.state().forks, []);
+}
