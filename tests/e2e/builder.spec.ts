@@ -187,8 +187,13 @@ test("a page gets a view over its reducer, which lives in its code", async ({ pa
   await expect(dashboard.locator(".grid-row td")).toHaveText(["a", /^(\+8)?14$/]);
 
   // Both changes are in the page's workspace.
+  await expect(dashboard).toHaveURL(/#\/views\/items/);
   await dashboard.reload();
-  await expect.poll(() => cells(dashboard), { timeout: 30_000 }).toEqual([["a", "14"]]);
+  await expect(dashboard.locator(".grid-row td")).toHaveText(["a", /^(\+8)?14$/], { timeout: 30_000 });
+  await dashboard.getByRole("link", { name: "Change this view" }).click();
+  await expect(dashboard).not.toHaveURL(/#\/views\/items/);
+  await dashboard.reload();
+  await expect(text(dashboard)).toContainText("data.count * 2", { timeout: 30_000 });
   await goToView(dashboard, "mine");
 
   await goToView(dashboard, "carts");

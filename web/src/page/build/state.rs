@@ -84,18 +84,8 @@ impl ViewBuilder {
             failure: RwSignal::default(),
             is_keeping: RwSignal::default(),
         };
-        // One after the other, since a node answers in any order.
-        store.with_edited_definitions(move |definitions| {
-            store.ask(Request::Moments { closer: None }, move |reply| {
-                let span = if let Reply::Moments(all) = reply { span_of(&all) } else { None };
-                store.ask(Request::Fields, move |reply| {
-                    let types = if let Reply::Fields(types) = reply { types } else { Vec::new() };
-                    if building.types.try_set(types).is_none() {
-                        untrack(|| building.open(definitions, span));
-                    }
-                });
-            });
-        });
+        building.load();
+        building.follow_definitions();
         building.keep_previewed();
         on_cleanup(move || store.send(Request::Draft(DraftRequest::Cancel)));
         building
@@ -103,6 +93,39 @@ impl ViewBuilder {
 
     pub(super) fn store(self) -> Store {
         self.store.get_value()
+    }
+
+    fn load(self) {
+        let store = self.store();
+        // One after the other, since a node answers in any order.
+        store.with_edited_definitions(move |definitions| {
+            store.ask(Request::Moments { closer: None }, move |reply| {
+                let span = if let Reply::Moments(all) = reply { span_of(&all) } else { None };
+                store.ask(Request::Fields, move |reply| {
+                    let types = if let Reply::Fields(types) = reply { types } else { Vec::new() };
+                    if self.types.try_set(types).is_none() {
+                        untrack(|| self.open(definitions, span));
+                    }
+                });
+            });
+        });
+    }
+
+    /// Loads the view that is changed again with other definitions, since those of the workspace come after a
+    /// page's own. What was typed stays.
+    fn follow_definitions(self) {
+        let store = self.store();
+        if self.replaces.with_value(Option::is_none) || untrack(|| store.is_server()) {
+            return;
+        }
+        let generation =
+            Memo::new(move |_| store.session.with(|open| Some(open.as_ref()?.generation)));
+        let first = generation.get_untracked();
+        react(move || {
+            if generation.get() != first && !self.is_keeping.get_untracked() {
+                untrack(|| self.load());
+            }
+        });
     }
 
     /// Begins with the text that was left here, else with the view to change or the likeliest one.
@@ -317,7 +340,7 @@ impl ViewBuilder {
                 // The person may have typed on while a long log was folded.
                 Reply::Done if edit == untrack(|| self.edit()) => {
                     let sort = untrack(|| self.sort());
-                    self.leave(&Route { sort, ..route.on(Page::View(edit.name)) });
+                    self.leave(&Route { sort, is_diff: false, ..route.on(Page::View(edit.name)) });
                 }
                 Reply::Impossible(reason) => self.receive(edit, Reply::Invalid(reason)),
                 reply => self.receive(edit, reply),
