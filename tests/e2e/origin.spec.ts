@@ -23,12 +23,13 @@ async function simulate(page: Page): Promise<void> {
 }
 
 for (const link of ["file:gone.ndjson", "/gone.ndjson", "http://", "capsule:ZXZj", "script:nonsense"]) {
-  const tag = link.startsWith("file:") ? ["@quick"] : [];
-  test(`a link to ${link} says that it fails, and shows nothing else`, { tag }, async ({ page }) => {
+  const isFile = link.startsWith("file:");
+  const tag = isFile ? ["@quick"] : [];
+  test(`a link to ${link} says why it does not open, and shows nothing else`, { tag }, async ({ page }) => {
     await page.context().route("**/gone.ndjson", (route) => route.fulfill({ status: 404 }));
     await page.goto(`/#/views/orders?src=${link}`);
     await expect(page.getByRole("heading", { level: 1 })).toHaveText("Nothing is open.");
-    await expect(page.getByRole("alert")).toContainText("failed");
+    await expect(page.getByRole("alert")).toContainText(isFile ? "file needed" : "failed");
     await expect(frame(page)).toHaveCount(0);
     await expect(page.locator("body")).not.toContainText(/Live|made-up/, { useInnerText: true });
     expect(page.url()).toContain(`src=${link}`);

@@ -20,7 +20,10 @@
 //! Natively, only the parts with unit tests are built: Leptos would take minutes.
 
 #![allow(unreachable_pub, reason = "the macro of components makes them public")]
-#![cfg_attr(not(target_family = "wasm"), allow(dead_code, reason = "the page uses the model"))]
+#![cfg_attr(
+    not(target_family = "wasm"),
+    allow(dead_code, unused_imports, reason = "the page uses the model")
+)]
 
 #[cfg(target_family = "wasm")]
 mod app;

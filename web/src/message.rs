@@ -3,6 +3,8 @@
 //! A message crosses as bytes: both ends are of one build, and reading objects takes far more code. What
 //! has no bytes, or is too long to be copied twice, is attached to it as it is.
 
+#![allow(clippy::large_enum_variant, reason = "a message exists only on its way to or from bytes")]
+
 use everview_protocol::session::{Asked, WorkerMessage};
 use js_sys::{Array, Uint8Array};
 use serde::de::DeserializeOwned;

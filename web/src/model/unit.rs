@@ -136,6 +136,8 @@ pub(crate) fn read(text: &str, unit: Unit) -> Option<Decimal> {
 
 /// Returns the name of a view or column in words, without its unit: `revenue` for `revenue_cents`.
 pub(crate) fn words(name: &str) -> String {
+    // Its numbers are shown in whole units.
+    let name = if name == "cents" { "amount" } else { super::inspected::column_title(name) };
     let ends = ["_cents", "_pence", "_eur", "_usd", "_gbp", "_seconds", "_ms"];
     let stem = ends.into_iter().fold(name, |name, end| name.strip_suffix(end).unwrap_or(name));
     // In `value_in_ms`, the unit tells the column from its neighbours.

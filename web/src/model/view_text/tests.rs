@@ -42,9 +42,7 @@ fn every_way_to_write_a_view_can_be_edited() {
     let json = r#""key":"id","on":{"a.b":[{"add":{"n":"1"}},{"delete":true,"when":null}]}"#;
     let forms = [
         format!("[views.\"ö x\"]\r\nkey = 'id'\r\n{on}\r\n[views.b]\r\nsql = 'SELECT 2'"),
-        format!(
-            "[views.'ö x']\nkey = 'id'\n[views.b]\nsql = 'SELECT 2'\n[views.'ö x'.on]\n'a.b' = [{{ add.n = '1' }}, {{ delete = true }}]"
-        ),
+        "[views.'ö x']\nkey = 'id'\n[views.b]\nsql = 'SELECT 2'\n[views.'ö x'.on]\n'a.b' = [{ add.n = '1' }, { delete = true }]".into(),
         format!("\u{feff}[views]\n'ö x' = {inline}\nb.sql = 'SELECT 2'\n"),
         format!("views.'ö x' = {inline}\nviews.b.sql = 'SELECT 2'\nversion = 1"),
         format!("views = {{ 'ö x' = {inline}, b.sql = 'SELECT 2' }}\nversion = 1\n"),

@@ -127,7 +127,7 @@ pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
                         </thead>
                         <tbody>
                             <For each=move || conflicts.get() key=|it| it.id.clone() let(conflict)>
-                                {row(conflict, conflicts, resolving, store)}
+                                {row(conflict, conflicts, &resolving, store)}
                             </For>
                         </tbody>
                     </table>
@@ -234,7 +234,7 @@ fn resulting_row(ResultingRow { view, key, cells }: ResultingRow) -> AnyView {
 fn row(
     first: Conflict,
     conflicts: Memo<Vec<Conflict>>,
-    resolving: Resolving,
+    &resolving: &Resolving,
     store: Store,
 ) -> AnyView {
     let conflict = Memo::new(move |before: Option<&Conflict>| {

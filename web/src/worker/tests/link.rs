@@ -6,7 +6,9 @@ use super::*;
 
 /// Makes forks, each from the one before. Returns the link to the last.
 fn link_after(session: &mut Session, what_ifs: &[WhatIf]) -> ExpectedLink {
-    what_ifs.iter().for_each(|what| session.handle(1, Request::Fork(what.clone())));
+    for what in what_ifs {
+        session.handle(1, Request::Fork(what.clone()));
+    }
     let setup = session.drain().into_iter().rev().find_map(|message| match message {
         WorkerMessage::Update(Update::Setup(setup)) => Some(setup),
         _ => None,
