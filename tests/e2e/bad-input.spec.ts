@@ -55,8 +55,27 @@ test("nesting ten thousand deep is refused", async ({ page }) => {
 test("invalid UTF-8 is refused", async ({ page }) => {
   const bad = Buffer.from('{"id":"9","source":"/t","type":"\xff","subject":"s"}\n', "latin1");
   await pick(page, "latin.ndjson", Buffer.concat([fixture("markup.ndjson"), bad]));
+  await page.getByRole("button", { name: /utf-8: such lines are refused/ }).click();
   await expect(source(page)).toHaveText("latin.ndjson");
   expect(await refused(page)).toEqual([expect.stringMatching(/^2: not UTF-8 at byte 32/)]);
+});
+
+test("another encoding is chosen by its preview, once", { tag: "@quick" }, async ({ page }) => {
+  const table = (last: string) => Buffer.from(`case,activity\n1,Began\n${last},Ended\n`, "latin1");
+  await pick(page, "cities.csv", table("\xa3\xf3d\x9f"));
+  const dialog = page.getByRole("dialog", { name: "Which text is right?" });
+  await expect(dialog).toContainText("line 3");
+  await dialog.getByRole("button", { name: /^Łódź,Ended/ }).click();
+  await page.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(source(page)).toHaveText("cities.csv");
+  await go(page, "Events");
+  await expect(page.getByRole("main")).toContainText("Łódź");
+
+  await go(page, "Settings");
+  await expect(page.getByText("Saved in this browser")).toBeVisible();
+  await go(page, "Events");
+  await pick(page, "cities.csv", table("Gda\xf1sk"));
+  await expect(page.getByRole("main")).toContainText("Gdańsk");
 });
 
 test("a line that is far too long is refused", async ({ page }) => {

@@ -120,7 +120,7 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
     await openSales(page);
     await addView(page, "takings");
     await pick(page, "sales.csv", sales(9, "time,type,store,amount"));
-    await expect(page.getByRole("dialog", { name: MAPPING })).toContainText("sales.csv lacks `shop`");
+    await expect(page.getByRole("dialog", { name: MAPPING })).toContainText("sales.csv lacks “shop”");
     await page.getByRole("dialog", { name: MAPPING }).getByRole("button", { name: "Cancel" }).click();
 
     const renamed = sales(9, "time,type,shop,total");
@@ -184,7 +184,7 @@ test.describe("workspaces", { tag: "@firefox" }, () => {
     await expectSaved(page);
     await other.bringToFront();
     await other.getByRole("button", { name: "Apply" }).click();
-    await expect(other.getByRole("alert")).toContainText("Your version is “sums_2”");
+    await expect(other.locator(".notices")).toContainText("Your version is “sums_2”");
     await expectSums(other, "sums", ["50", "70", "90"]);
     await expectSums(other, "sums_2", ["6"]);
   });

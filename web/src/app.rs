@@ -26,6 +26,7 @@ use web_sys::DragEvent;
 
 use crate::component::crash::Crash;
 use crate::component::drawer::{Drawer, DrawerCalls};
+use crate::component::encoding::EncodingDialog;
 use crate::component::find::FindDialog;
 use crate::component::header::{Header, HeaderCalls};
 use crate::component::help::Help;
@@ -96,7 +97,7 @@ pub(crate) fn App() -> impl IntoView {
             </Header>
             <main id="main" class="main" tabindex="-1">
                 <Progress
-                    opening=store.opening
+                    opening=store.file().progress
                     on_show=move |()| store.show_opening()
                     on_cancel=move |()| store.cancel_opening()
                 />
@@ -124,7 +125,7 @@ pub(crate) fn App() -> impl IntoView {
             on_simulate=move |seed| store.simulate(seed)
         />
         <MappingDialog
-            question=store.mapping
+            question=store.file().mapping
             problem=store.notice
             on_preview=Callback::new(move |(chosen, on_reply): (_, Callback<Reply>)| {
                 store.ask(Request::PreviewMapping(chosen), move |reply| on_reply.run(reply));
@@ -132,6 +133,7 @@ pub(crate) fn App() -> impl IntoView {
             on_confirm=move |chosen| store.confirm_mapping(chosen)
             on_cancel=move |()| store.cancel_opening()
         />
+        <EncodingDialog />
         <MisfitDialog />
         <FindDialog is_open=is_finder_open />
         <Help is_open=is_help_open />

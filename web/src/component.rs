@@ -11,6 +11,7 @@ pub(crate) mod crash;
 pub(crate) mod dialog;
 pub(crate) mod drawer;
 pub(crate) mod editor;
+pub(crate) mod encoding;
 pub(crate) mod find;
 pub(crate) mod grid;
 pub(crate) mod header;

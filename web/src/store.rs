@@ -41,15 +41,12 @@ mod workspaces;
 use std::rc::Rc;
 
 use everview_protocol::session::{
-    ClusterState, ConflictsState, ConnectionState, MappingQuestion, MisfitQuestion, Moment,
-    OpeningState, Pace, PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery,
-    StudyState, Update, Warning,
+    ClusterState, ConflictsState, ConnectionState, Moment, Pace, PastCluster, Reply, Request,
+    SearchState, SessionState, Source, StudyQuery, StudyState, Update, Warning,
 };
 use leptos::prelude::*;
 
 use crate::backend::Backend;
-use crate::model::form::shop::FIRST_ORDER;
-use crate::model::form::{CommandDraft, SendingKey};
 use crate::model::line::LogRange;
 use crate::model::route::{Route, SourceLink};
 use crate::model::seek::SeekQueue;
@@ -85,12 +82,7 @@ pub(crate) struct Store {
     pub(crate) status: status::Status,
     /// The progress of the search for the list of events.
     pub(crate) search: RwSignal<SearchState>,
-    /// The file that is being opened.
-    pub(crate) opening: RwSignal<Option<OpeningState>>,
-    /// The file that waits for its mapping.
-    pub(crate) mapping: RwSignal<Option<MappingQuestion>>,
-    /// The file that waits because its workspace does not fit.
-    pub(crate) misfit: RwSignal<Option<MisfitQuestion>>,
+    file: StoredValue<opening::OpeningFile>,
     /// The last problem, until the user dismisses it.
     pub(crate) notice: RwSignal<Option<String>>,
     /// The last warning, until the user dismisses it or opens another source.
@@ -103,14 +95,9 @@ pub(crate) struct Store {
     pub(crate) is_playing: RwSignal<bool>,
     travel: StoredValue<TimeTravelState>,
     simulated: StoredValue<ClusterSignals>,
-    /// The commands that were sent, the latest first.
-    pub(crate) sent: RwSignal<Vec<SentCommand>>,
+    sending: StoredValue<commands::Sending>,
     /// The boards.
     boards: StoredValue<boards::Boards>,
-    /// The form for commands.
-    pub(crate) draft: RwSignal<CommandDraft>,
-    /// Its idempotency key.
-    pub(crate) sending_key: RwSignal<SendingKey>,
     /// The draft of the definitions, and their versions.
     editing: StoredValue<definitions::DefinitionsState>,
 }
@@ -231,9 +218,7 @@ impl Store {
             login: RwSignal::default(),
             status: status::Status::default(),
             search: RwSignal::new(SearchState::default()),
-            opening: RwSignal::new(None),
-            mapping: RwSignal::new(None),
-            misfit: RwSignal::new(None),
+            file: StoredValue::default(),
             notice: RwSignal::new(None),
             warning: RwSignal::new(None),
             crash: RwSignal::new(None),
@@ -241,10 +226,8 @@ impl Store {
             is_playing: RwSignal::new(false),
             travel: StoredValue::new(TimeTravelState::new()),
             simulated: StoredValue::new(ClusterSignals::default()),
-            sent: RwSignal::new(Vec::new()),
+            sending: StoredValue::default(),
             boards: StoredValue::default(),
-            draft: RwSignal::new(CommandDraft::for_stream(FIRST_ORDER)),
-            sending_key: RwSignal::new(SendingKey::new(fresh_key())),
             editing: StoredValue::default(),
         };
         let on_report = move |report| store.inspected().receive(report);
@@ -424,9 +407,10 @@ impl Store {
             Update::Study(study) => self.simulated().study.set(Some(study)),
             Update::Cluster(cluster) => self.receive_cluster(*cluster),
             Update::Connection(connection) => self.receive_connection(*connection),
-            Update::Opening(opening) => self.opening.set(opening),
-            Update::Misfit(question) => self.misfit.set(Some(question)),
-            Update::Mapping(question) => self.mapping.set(Some(question)),
+            Update::Opening(opening) => self.file().progress.set(opening),
+            Update::Encoding(question) => self.file().encoding.set(Some(question)),
+            Update::Misfit(question) => self.file().misfit.set(Some(question)),
+            Update::Mapping(question) => self.file().mapping.set(Some(question)),
             Update::OpeningFailed { name, reason, is_shown: true } => {
                 let text =
                     format!("{name} was not read to its end: {reason}. What had come is open.");

@@ -39,6 +39,7 @@ mod shell;
 mod study;
 #[cfg(test)]
 mod tests;
+mod text_decoder;
 mod unpack;
 mod workspace;
 

@@ -1,23 +1,24 @@
 //! Reads events from bytes: NDJSON, a JSON array, CSV or an access log, in chunks of any size.
 //!
-//! A [`Reader`] is given a [`Format`], detects the encoding and line ends from the first bytes,
+//! A [`Reader`] is given a [`Format`], detects the line ends from the first bytes,
 //! cuts the input into records and reads each record's envelope through a [`Mapping`]. A record
 //! that cannot be read is refused with its line, its offset and the reason, and reading goes on
-//! with the next one. Nothing here opens a file: callers pass in the bytes, already unpacked.
+//! with the next one. Nothing here opens a file: callers pass in UTF-8, already unpacked and decoded.
 //!
 //! ```text
-//! chunks ─► detect, encoding ─► framing ─► csv, embedded_json, ─► mapping ─► InputSink
-//!                                  │       event_stream, access_log             ▲
-//!                                  └───────── records of a known layout ────────┘
+//! chunks ─► detect ─► framing ─► csv_table, embedded_json, ─► shape ─► mapping ─► InputSink
+//!                        │       event_stream, access_log                            ▲
+//!                        └──────────────── records of a known layout ────────────────┘
 //! ```
 //!
-//! Every format is reduced to JSON objects, so there is one mapping for all. An object that wraps a
-//! list of events is split up (`batch`, `otlp`). The [`InputSink`] is offered each record before it
-//! is parsed, since the log reads a layout that it knows much faster than the parser does.
+//! Every format is reduced to JSON objects, so there is one mapping for all. The first of them decides
+//! whether the objects wrap lists of records (`shape`, `otlp`). The [`InputSink`] is offered each record
+//! before it is parsed, since the log reads a layout that it knows much faster than the parser does.
 //!
-//! One record does not show whether dates begin with the day, or whether a CSV column has numbers.
-//! `lookahead` decides this from the records that have already arrived, so a live stream is not
-//! delayed. The reader reports doubtful guesses as notices.
+//! One record does not show whether dates begin with the day, which line is a header, or whether a
+//! CSV column has numbers. `lookahead` decides this from the start of the input, which the host of a
+//! file holds until [`Reader::settle`] has seen enough. Otherwise the first chunk with a record decides.
+//! The reader reports doubtful guesses as notices.
 //!
 //! Input is untrusted. The length of a record, its nesting and the number of retained errors are
 //! bounded. The input as a whole may have any length, unless the program sets
@@ -25,15 +26,15 @@
 
 mod access_log;
 mod amounts;
-mod batch;
 mod csv;
 mod csv_columns;
+mod csv_header;
 mod csv_table;
 mod detect;
 mod embedded_json;
-mod encoding;
 mod event_stream;
 mod framing;
+mod kafka;
 mod lines;
 mod lookahead;
 mod mapping;
@@ -42,6 +43,7 @@ mod otlp;
 mod payload;
 mod refusal;
 mod sampled;
+mod shape;
 mod standard;
 mod suggest_mapping;
 mod time_columns;
@@ -55,12 +57,10 @@ use alloc::vec::Vec;
 use crate::Limits;
 use crate::encoding::json::Json;
 use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord, RecordEnd, input_with};
-use batch::EarlierObjects;
 pub use csv_columns::DecimalMark;
-use csv_table::{CsvLine, CsvTable};
+use csv_table::CsvTable;
 use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;
-pub use encoding::text_of;
 use event_stream::PendingMessage;
 use framing::{FrameSink, Framer, InputFrame};
 use mapping::CompiledMapping;
@@ -68,9 +68,10 @@ pub use mapping::{EventParser, Mapping, MappingError};
 pub(crate) use notice::note;
 pub use notice::{Notice, NoticeKind};
 pub(crate) use refusal::excerpt;
-pub use refusal::{RefuseReason, Refused};
+pub use refusal::{RefuseReason, Refused, UnlikelyForm};
 use sampled::SampleSink;
 pub use sampled::sample;
+use shape::{InputShape, Nesting};
 use time_columns::TimeColumns;
 
 /// The format of an input.
@@ -102,14 +103,12 @@ pub struct Reader {
     pub(crate) id_prefix: Option<Arc<str>>,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
-    /// True if an object has held a list of records.
-    has_pages: bool,
+    shape: InputShape,
     table: CsvTable,
     pending: PendingMessage,
     is_full: bool,
-    /// The number of input bytes minus the bytes given to the framer. They differ while the first
-    /// bytes are held back, and in UTF-16. It may wrap below zero.
-    extra_bytes: u64,
+    /// The number of bytes that were passed over, since the input holds no events.
+    skipped_bytes: u64,
 }
 
 /// The progress of detecting an input's form.
@@ -162,11 +161,11 @@ impl Reader {
             mapping,
             source: source.into(),
             records: 0,
-            has_pages: false,
+            shape: if format == Format::Csv { InputShape::Records } else { InputShape::Open },
             table: CsvTable::default(),
             pending: PendingMessage::default(),
             is_full: false,
-            extra_bytes: 0,
+            skipped_bytes: 0,
         })
     }
 
@@ -178,7 +177,8 @@ impl Reader {
 
     /// Returns the number of bytes read so far.
     pub const fn bytes(&self) -> u64 {
-        self.framer.bytes().wrapping_add(self.extra_bytes)
+        let held = if let DetectionStage::Detecting(start) = &self.stage { start.len() } else { 0 };
+        self.framer.bytes() + self.skipped_bytes + held as u64
     }
 
     /// Returns the paths of the mapping, and the input's name combined with the format of its
@@ -212,11 +212,15 @@ impl Reader {
         if self.is_full {
             return;
         }
+        if self.table.has_header() {
+            self.release_rows(false, sink);
+        }
         let room = usize::try_from(self.limits.input_bytes - self.bytes()).unwrap_or(usize::MAX);
         let taken = chunk.len().min(room);
         self.take(&chunk[..taken], sink);
         if taken < chunk.len() {
             self.read_held_back(sink);
+            self.release_rows(true, sink);
             self.is_full = true;
             let reason = RefuseReason::InputTooLong { limit: self.limits.input_bytes };
             sink.refuse(self.framer.place(), reason, &[]);
@@ -225,39 +229,23 @@ impl Reader {
 
     fn take(&mut self, chunk: &[u8], sink: &mut impl InputSink) {
         match &mut self.stage {
-            DetectionStage::Reading(InputForm { utf16: None, is_return_only: false, .. }) => {
-                self.cut(chunk, sink);
-            }
             DetectionStage::Reading(form) => {
                 let text = form.text(chunk);
-                let more = (chunk.len() as u64).wrapping_sub(text.len() as u64);
-                self.extra_bytes = self.extra_bytes.wrapping_add(more);
                 self.cut(&text, sink);
             }
-            DetectionStage::NoEvents => self.extra_bytes += chunk.len() as u64,
-            DetectionStage::Detecting(start) if start.is_empty() => {
-                if !self.start(chunk, false, sink) {
-                    self.extra_bytes += chunk.len() as u64;
-                    self.stage = DetectionStage::Detecting(chunk.to_vec());
+            DetectionStage::NoEvents => self.skipped_bytes += chunk.len() as u64,
+            DetectionStage::Detecting(start) => {
+                let start = match core::mem::take(start) {
+                    held if held.is_empty() => Cow::Borrowed(chunk),
+                    mut held => {
+                        held.extend_from_slice(chunk);
+                        Cow::Owned(held)
+                    }
+                };
+                if !self.start(&start, false, sink) {
+                    self.stage = DetectionStage::Detecting(start.into_owned());
                 }
             }
-            DetectionStage::Detecting(start) => {
-                start.extend_from_slice(chunk);
-                self.extra_bytes += chunk.len() as u64;
-                let start = core::mem::take(start);
-                self.retry_start(start, false, sink);
-            }
-        }
-    }
-
-    /// Tries again to detect the form, now from all first bytes. `extra_bytes` already counts them,
-    /// so they are subtracted in case they are read now.
-    fn retry_start(&mut self, start: Vec<u8>, is_all: bool, sink: &mut impl InputSink) {
-        let counted = self.extra_bytes;
-        self.extra_bytes = counted.wrapping_sub(start.len() as u64);
-        if !self.start(&start, is_all, sink) {
-            self.extra_bytes = counted;
-            self.stage = DetectionStage::Detecting(start);
         }
     }
 
@@ -286,7 +274,7 @@ impl Reader {
             && !start.is_empty()
         {
             let start = core::mem::take(start);
-            self.retry_start(start, true, sink);
+            self.start(&start, true, sink);
         }
     }
 
@@ -299,13 +287,13 @@ impl Reader {
     /// Ends the input. The bytes that are left are read as a record or refused.
     pub(crate) fn finish(&mut self, sink: &mut impl InputSink) {
         self.read_held_back(sink);
-        if let DetectionStage::Reading(InputForm { utf16: Some(utf16), .. }) = &mut self.stage {
-            let rest = utf16.finish();
-            self.cut(rest, sink);
+        if self.table.has_header() {
+            self.release_rows(false, sink);
         }
         let mut framer = core::mem::take(&mut self.framer);
         framer.finish(&mut ReaderAndSink { reader: self, sink });
         self.framer = framer;
+        self.release_rows(true, sink);
         self.end_event(sink);
         if self.records == 0
             && let Some(problem) = self.table.only_header()
@@ -326,67 +314,45 @@ impl Reader {
         }
     }
 
+    /// Counts a record that cannot be read, and reports it.
+    fn refuse(
+        &mut self,
+        place: InputPlace,
+        reason: RefuseReason,
+        bytes: &[u8],
+        sink: &mut impl InputSink,
+    ) {
+        self.records += 1;
+        sink.refuse(place, reason, bytes);
+    }
+
     fn record(&mut self, place: InputPlace, frame: InputFrame<'_>, sink: &mut impl InputSink) {
-        let (bytes, text) = match frame {
-            InputFrame::Record(bytes) => {
-                (bytes, encoding::text(bytes).map_err(|offset| RefuseReason::Utf8 { offset }))
-            }
-            InputFrame::Refused(bytes, reason) => (bytes, Err(reason)),
+        let bytes = match frame {
+            _ if matches!(self.stage, DetectionStage::NoEvents) => return,
+            InputFrame::Record(bytes) => bytes,
+            InputFrame::Refused(bytes, reason) => return self.refuse(place, reason, bytes, sink),
         };
-        let text = match text {
-            Ok(text) => text,
-            Err(reason) => {
-                self.records += 1;
-                return sink.refuse(place, reason, bytes);
-            }
-        };
-        if matches!(text, Cow::Owned(_)) {
-            sink.remark(place, NoticeKind::Windows1252);
+        if self.format == Format::Csv && self.take_above_rows(place, bytes, sink) {
+            return;
         }
+        let text = match core::str::from_utf8(bytes) {
+            Ok(text) => text,
+            Err(error) => {
+                let reason = RefuseReason::Utf8 { offset: error.valid_up_to() };
+                return self.refuse(place, reason, bytes, sink);
+            }
+        };
         if self.format == Format::Csv {
-            self.row(place, &text, sink);
+            self.row(place, text, sink);
         } else if let DetectionStage::Reading(InputForm { is_access_log: true, .. }) = self.stage {
-            match access_log::object(&text) {
-                Ok(object) => self.object(place, &object, sink),
-                Err(reason) => {
-                    self.records += 1;
-                    sink.refuse(place, reason, bytes);
-                }
+            match access_log::object(text) {
+                Ok(object) => self.object(place, &object, Nesting::Element, sink),
+                Err(reason) => self.refuse(place, reason, bytes, sink),
             }
         } else if embedded_json::is_event_line(text.trim_ascii_start()) {
             self.event_line(place, text.trim_ascii(), sink);
         } else {
-            self.json(place, &text, sink);
-        }
-    }
-
-    /// Reads a record of a CSV file. It has several lines if a quoted field does.
-    fn row(&mut self, place: InputPlace, line: &str, sink: &mut impl InputSink) {
-        match self.table.take(line) {
-            Ok(CsvLine::Row(object)) => {
-                for remark in self.table.notice_kinds() {
-                    sink.remark(place, remark);
-                }
-                self.object(place, &object, sink);
-            }
-            Ok(CsvLine::HeaderBelow) => sink.remark(place, NoticeKind::Title),
-            Ok(CsvLine::NoRow) => {}
-            // A quote that is not closed in its own line has swallowed the lines after it. With any
-            // other error, the quotes are closed, so the lines are one record.
-            Err(RefuseReason::Quote { .. }) if line.contains('\n') => {
-                let mut place = place;
-                for line in line.split_inclusive('\n') {
-                    let row = line.trim_end_matches(['\n', '\r']);
-                    if !row.trim_ascii().is_empty() {
-                        self.row(place, row, sink);
-                    }
-                    place = place.after(line);
-                }
-            }
-            Err(reason) => {
-                self.records += 1;
-                sink.refuse(place, reason, line.as_bytes());
-            }
+            self.json(place, text, sink);
         }
     }
 
@@ -404,12 +370,14 @@ impl Reader {
             }
             Some(_) => embedded_json::split_at_object(json),
         };
-        let Some((before, object)) = found else { return self.object(place, json, sink) };
-        if let Some(record) = embedded_json::with_kafka_fields(before, object) {
-            return self.object(place, &record, sink);
+        let nesting =
+            if self.format == Format::JsonArray { Nesting::Element } else { Nesting::Outermost };
+        let Some((before, object)) = found else { return self.object(place, json, nesting, sink) };
+        if let Some(record) = kafka::record(&json[..json.len() - object.len()], object) {
+            return self.object(place, &record, nesting, sink);
         }
         sink.remark(place, NoticeKind::TextBefore { text: before.chars().take(100).collect() });
-        self.object(place, object, sink);
+        self.object(place, object, nesting, sink);
     }
 
     /// Reads each element of `list`, which is a part of `text`. `place` is where `text` begins.
@@ -420,48 +388,40 @@ impl Reader {
             let start = element.text().as_ptr().addr() - text.as_ptr().addr();
             place = place.after(&text[at..start]);
             at = start;
-            self.object(place, element.text(), sink);
+            self.object(place, element.text(), Nesting::Element, sink);
         }
     }
 
-    /// Reads an object, which is an event or contains a list of events.
-    fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl InputSink) {
+    /// Reads an object, which is a record or wraps a list of records.
+    fn object(
+        &mut self,
+        place: InputPlace,
+        json: &str,
+        nesting: Nesting,
+        sink: &mut impl InputSink,
+    ) {
         let joined = self.time_columns.as_mut().and_then(|columns| columns.join(json));
         let json = joined.as_deref().unwrap_or(json);
         let number = self.records + 1;
         if sink.known_record(place, json.as_bytes(), number) {
             self.records = number;
+            return self.shape.note_record();
+        }
+        let may_wrap = match self.shape {
+            InputShape::Records => false,
+            InputShape::Wrapped(_) => nesting == Nesting::Outermost,
+            InputShape::Open | InputShape::Telemetry => true,
+        };
+        if may_wrap
+            && let Ok(object) = Json::parse(json)
+            && object.text().starts_with('{')
+            && self.unwrap(place, object, nesting, sink)
+        {
             return;
         }
         let read = self.mapping.read(json, &self.source, number);
-        // The rows of a table hold no lists.
-        let is_checked =
-            !matches!(read, Err(RefuseReason::Json(_) | RefuseReason::NoObject { .. }));
-        let object = Json::from_checked(json);
-        if is_checked && self.format != Format::Csv && self.mapping.may_be_batch(object) {
-            match otlp::records(object, self.limits.record_bytes) {
-                Some(Ok(records)) => {
-                    for record in records {
-                        self.records += 1;
-                        self.unpacked_object(place, record, sink);
-                    }
-                    return;
-                }
-                Some(Err(reason)) => {
-                    self.records = number;
-                    return sink.refuse(place, reason, json.as_bytes());
-                }
-                None => {}
-            }
-            let earlier = match self.records {
-                _ if self.has_pages => EarlierObjects::Pages,
-                0 => EarlierObjects::None,
-                _ => EarlierObjects::Records,
-            };
-            if let Some(list) = self.mapping.list_in(object, earlier) {
-                self.has_pages = true;
-                return self.list(place, json, list, sink);
-            }
+        if read.is_ok() {
+            self.shape.note_record();
         }
         match read {
             Err(RefuseReason::Json(_)) if embedded_json::split_concatenated(json).is_some() => {
@@ -483,11 +443,16 @@ impl Reader {
     /// Reads objects that follow each other without a line end.
     fn concatenated(&mut self, mut place: InputPlace, mut text: &str, sink: &mut impl InputSink) {
         while let Some((object, rest)) = embedded_json::split_concatenated(text) {
-            self.object(place, object.trim_ascii_end(), sink);
+            // Kafka's keys may be JSON too.
+            let is_key = object.ends_with("}\t") && Json::parse(rest).is_ok();
+            if let Some(record) = is_key.then(|| kafka::record(object, rest)).flatten() {
+                return self.object(place, &record, Nesting::Outermost, sink);
+            }
+            self.object(place, object.trim_ascii_end(), Nesting::Outermost, sink);
             place = place.after(object);
             text = rest;
         }
-        self.object(place, text, sink);
+        self.object(place, text, Nesting::Outermost, sink);
     }
 
     /// Reads a record after a string in it was replaced by the JSON that the string holds. More
@@ -527,7 +492,7 @@ impl Reader {
         while !rest.is_empty() {
             let end = rest.find("\n{").map_or(rest.len(), |end| end + 1);
             let (object, after) = rest.split_at(end);
-            self.object(place, object.trim_ascii(), sink);
+            self.object(place, object.trim_ascii(), Nesting::Outermost, sink);
             place = place.after(object);
             rest = after;
         }
@@ -578,10 +543,13 @@ struct ReaderAndSink<'a, S> {
 impl<S: InputSink> FrameSink for ReaderAndSink<'_, S> {
     fn known_records(&mut self, rest: &[u8], end: RecordEnd) -> Option<(u64, usize)> {
         // A record whose time is yet to be joined is not the one that the log stores.
-        let Reader { records, time_columns: None, .. } = self.reader else { return None };
+        let Reader { records, shape, time_columns: None, .. } = self.reader else { return None };
         let (count, taken) = self.sink.known_records(rest, *records + 1, end);
         *records += count;
-        (0 < count).then_some((count, taken))
+        (0 < count).then(|| {
+            shape.note_record();
+            (count, taken)
+        })
     }
 
     fn take_frame(&mut self, place: InputPlace, frame: InputFrame<'_>) {

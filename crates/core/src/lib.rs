@@ -56,7 +56,7 @@ pub use engine::{
 pub use engine::{DigestScan, ErasedCopy, RangeScan};
 pub use input::{
     DecimalMark, EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader,
-    RefuseReason, Refused, sample, text_of,
+    RefuseReason, Refused, UnlikelyForm, sample,
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
 #[doc(hidden)]

@@ -18,6 +18,7 @@ pub mod logging;
 pub(crate) mod metrics;
 pub mod os;
 pub mod quoting;
+pub mod text;
 pub mod tls;
 pub mod traces;
 pub(crate) mod version;

@@ -63,8 +63,8 @@ pub use everview_sync::wire::{
 pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
 pub use opening::{
-    ChosenMapping, InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord,
-    SampleRecord, Waiting,
+    ChosenMapping, EncodingChoice, EncodingQuestion, InputFormat, MappingQuestion, Noticed,
+    OpeningState, RefusedRecord, SampleRecord, Waiting,
 };
 pub use regions::{
     ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
@@ -175,6 +175,8 @@ pub enum Request {
     },
     /// Sets whether the next files ask for their mapping even if their workspace has one.
     AskMapping(bool),
+    /// Reads the file that waits for its encoding, with the one of this label.
+    ChooseEncoding(String),
     /// Reads the file that waits for its mapping.
     ConfirmMapping(ChosenMapping),
     /// Returns the first events that the waiting file would have with a mapping.
@@ -512,6 +514,8 @@ pub enum Update {
     Opening(Option<OpeningState>),
     /// A question about the file that is being opened, which waits for the answer.
     Mapping(MappingQuestion),
+    /// A question about a file that is not UTF-8, which waits for the answer.
+    Encoding(EncodingQuestion),
     /// A question about a file that was read, which waits for the answer.
     Misfit(MisfitQuestion),
     /// The file could not be opened, or not be read to its end. The open log stays.

@@ -116,6 +116,7 @@ impl Engine {
 
     /// Ends an input. Its remaining bytes are the last record, or are refused.
     pub fn finish(&mut self, reader: &mut Reader) -> Result<(), JsValue> {
+        reader.pass_start(true, &mut |reader, start| self.read_slice(reader, start))?;
         if let Some(reader) = reader.begin(&[])? {
             let from = self.inner.position();
             self.take(|engine| engine.finish(reader))?;

@@ -146,7 +146,7 @@ impl LocalSteps {
     ) -> Result<Array, JsValue> {
         let engine = &mut engine.inner;
         let before = IntakeMark::of(engine);
-        let record = reader.whole_input().map_or(Ok(None), |it| self.log.draft_input(engine, it));
+        let record = reader.whole_input()?.map_or(Ok(None), |it| self.log.draft_input(engine, it));
         let added = before.added_since(engine, reader.doubtful_order(engine, before))?;
         Ok(Array::of2(&record.map_err(refused)?.into(), &added))
     }

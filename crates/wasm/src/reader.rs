@@ -20,6 +20,9 @@ use crate::values::out_untyped;
 /// The bytes of an input that are copied at once.
 const SLICE_BYTES: u32 = 1 << 18;
 
+/// The length of a start from which on it is judged again only when it has doubled, so that small chunks take linear time.
+const SHORT_START_BYTES: usize = 1 << 16;
+
 const CHOOSE_READING: &str = "set `mapping`, `timeFormat` or `decimalMark`";
 const CHOOSE_ORDER: &str =
     "set `order` to \"time\" to sort the events, or to \"file\" to keep their order";
@@ -50,6 +53,10 @@ pub struct Reader {
     order: InputOrder,
     /// The core's reader, once the first bytes have decided the format.
     begun: Option<core::Reader>,
+    /// The first bytes, until they have settled how the input is read.
+    start: Vec<u8>,
+    /// The length of `start` when it was last judged.
+    judged_bytes: usize,
     /// What its engine had read before this input.
     before: Option<IntakeMark>,
     /// The input of a local log, which gets it only after its end.
@@ -178,12 +185,14 @@ pub fn hold_part(
         (true, Some(_)) => InputKind::Rows,
         (true, None) => InputKind::Events,
     };
-    let mut held = reader.held.take();
-    reader.in_slices(bytes, &mut |reader, slice| {
-        held.get_or_insert_with(|| Input::new(kind).into()).read(reader, slice);
-        Ok(())
-    })?;
-    reader.held = held;
+    if 0 < bytes.length() {
+        let mut held = reader.held.take().unwrap_or_else(|| Input::new(kind).into());
+        reader.in_slices(bytes, &mut |reader, slice| {
+            held.read(reader, slice);
+            Ok(())
+        })?;
+        reader.held = Some(held);
+    }
     match reader.held.as_mut().and_then(|held| held.file_mut()) {
         Some(file) if !file.intake().refusals.is_empty() => {
             IntakeMark::default().added_since(file, None)
@@ -214,7 +223,7 @@ pub fn end_input(engine: &mut Engine, reader: &mut Reader) -> Result<JsValue, Js
 }
 
 /// Takes the next bytes of an input.
-type SliceSink<'a> = dyn FnMut(&mut core::Reader, &[u8]) -> Result<(), JsValue> + 'a;
+pub(crate) type SliceSink<'a> = dyn FnMut(&mut core::Reader, &[u8]) -> Result<(), JsValue> + 'a;
 
 impl Reader {
     /// Returns the core's reader for the next chunk, or none if no byte has arrived yet.
@@ -226,15 +235,38 @@ impl Reader {
     }
 
     /// Ends the input that is held, and returns it unless it is empty.
-    pub(crate) fn whole_input(&mut self) -> Option<&Input> {
-        let held = self.held.as_deref_mut()?;
+    pub(crate) fn whole_input(&mut self) -> Result<Option<&Input>, JsValue> {
+        let Some(mut held) = self.held.take() else { return Ok(None) };
+        self.pass_start(true, &mut |reader, start| {
+            held.read(reader, start);
+            Ok(())
+        })?;
         if let Some(mut reader) = self.begun.take() {
             held.finish(&mut reader);
             if self.order == InputOrder::Time {
                 held.sort_by_time();
             }
         }
-        Some(held)
+        Ok(Some(self.held.insert(held)))
+    }
+
+    /// Passes the first bytes on if they settle how the input is read, as a whole input does.
+    pub(crate) fn pass_start(
+        &mut self,
+        is_whole: bool,
+        take: &mut SliceSink<'_>,
+    ) -> Result<(), JsValue> {
+        let is_due =
+            self.judged_bytes < SHORT_START_BYTES || 2 * self.judged_bytes <= self.start.len();
+        if self.start.is_empty() || !(is_whole || is_due) {
+            return Ok(());
+        }
+        self.judged_bytes = self.start.len();
+        let mut reader = self.core_reader(&self.start)?;
+        if reader.settle(&self.start, is_whole) {
+            take(self.begun.insert(reader), &std::mem::take(&mut self.start))?;
+        }
+        Ok(())
     }
 
     /// Returns the events that put the order of the input in doubt. Its events are the last of the log.
@@ -249,7 +281,7 @@ impl Reader {
         engine.log().doubtful_order(before.start(engine), self.options.mapping.is_some())
     }
 
-    /// Passes bytes on in slices. One is longer only if that may decide how the input's dates are written.
+    /// Passes bytes on in slices. The first ones wait for [`Reader::pass_start`].
     pub(crate) fn in_slices(
         &mut self,
         bytes: &Uint8Array,
@@ -257,24 +289,21 @@ impl Reader {
     ) -> Result<(), JsValue> {
         let length = bytes.length();
         let mut slice = Vec::new();
-        let mut start = 0;
-        let mut slice_bytes = SLICE_BYTES;
-        while start < length {
+        for start in (0..length).step_by(SLICE_BYTES as usize) {
             if bytes.length() < length {
                 // A handler can do that.
                 return Err(
                     Code::ArgumentInvalid.error("the bytes went elsewhere while they were read")
                 );
             }
-            let end = length.min(start.saturating_add(slice_bytes));
+            let end = length.min(start.saturating_add(SLICE_BYTES));
             slice.resize((end - start) as usize, 0);
             bytes.subarray(start, end).copy_to(&mut slice);
-            let Some(reader) = self.begin(&slice)? else { break };
-            if start == 0 && end < length && reader.needs_longer_start(&slice) {
-                slice_bytes = slice_bytes.saturating_mul(4);
-            } else {
+            if let Some(reader) = &mut self.begun {
                 take(reader, &slice)?;
-                (start, slice_bytes) = (end, SLICE_BYTES);
+            } else {
+                self.start.extend_from_slice(&slice);
+                self.pass_start(false, take)?;
             }
         }
         Ok(())
@@ -283,7 +312,8 @@ impl Reader {
     fn core_reader(&self, start: &[u8]) -> Result<core::Reader, JsValue> {
         let format = self.options.format.map_or_else(|| core::Format::detect(start), Into::into);
         let mapping = self.options.mapping.clone();
-        let mapping = mapping.map_or_else(core::Mapping::cloud_events, Into::into);
+        let mapping = mapping.map(|it| core::Mapping::from(it).or_of_access_log(start));
+        let mapping = mapping.unwrap_or_else(core::Mapping::cloud_events);
         let name = self.options.name.as_deref().unwrap_or(UNNAMED_INPUT);
         let reader = core::Reader::new(format, &mapping, name, core::Limits::default())
             .map_err(with_code(Code::MappingInvalid))?;

@@ -67,7 +67,8 @@ fn Awaited() -> impl IntoView {
     let store = expect_context::<Store>();
     let awaited = Memo::new(move |_| {
         store
-            .opening
+            .file()
+            .progress
             .with(|it| it.as_ref().and_then(|it| Some((it.name.clone(), it.waiting.clone()?))))
     });
     let other = move |(node, is_locked): (String, bool)| {

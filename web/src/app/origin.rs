@@ -53,10 +53,12 @@ pub(super) fn NothingOpen() -> impl IntoView {
     let waiting = move || {
         let words = move || {
             let is_awaited =
-                store.opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some()));
+                store.file().progress.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some()));
             if is_awaited || store.page_origin().is_some() {
                 ""
-            } else if store.opening.with(Option::is_some) || store.mapping.with(Option::is_some) {
+            } else if store.file().progress.with(Option::is_some)
+                || store.file().mapping.with(Option::is_some)
+            {
                 "Nothing is open yet."
             } else {
                 "Starting the engine…"

@@ -27,7 +27,7 @@ pub(super) fn SharePanel() -> impl IntoView {
             made.set(None);
             is_made.set(false);
             is_copied.set(false);
-            let has_commands = store.sent.with_untracked(|sent| !sent.is_empty());
+            let has_commands = store.sending().sent.with_untracked(|sent| !sent.is_empty());
             let source = untrack(|| store.source());
             let now = source.map(|source| LinkOffer::of(store.link(), &source, has_commands));
             if let Some(LinkOffer::Link { url, .. }) = &now {

@@ -101,7 +101,8 @@ pub(crate) fn MappingDialog(
 ) -> impl IntoView {
     let mapping = RwSignal::new(Mapping::default());
     let times = RwSignal::new(None);
-    let chosen = move || ChosenMapping { mapping: mapping.get(), times: times.get() };
+    let chosen =
+        move || ChosenMapping { mapping: mapping.get(), times: times.get(), encoding: None };
     let confirm = move |_| {
         problem.set(None);
         on_confirm.run(untrack(chosen));

@@ -18,7 +18,7 @@ pub(crate) fn NoticedButton() -> impl IntoView {
     let noticed = RwSignal::new(Noticed::default());
     // A simulated cluster has no notices, and those of a file are known once it is read.
     let read = Memo::new(move |_| {
-        let is_read = store.opening.with(Option::is_none) && !store.is_simulation();
+        let is_read = store.file().progress.with(Option::is_none) && !store.is_simulation();
         let session = store.session.get().filter(|_| is_read)?;
         // The log of a server keeps growing, and the check may read all of it.
         let length =

@@ -178,7 +178,7 @@ pub(crate) fn ChooseFile(name: String, class: &'static str) -> impl IntoView {
 pub(crate) fn MisfitDialog() -> impl IntoView {
     let store = expect_context::<Store>();
     let asked = move || {
-        store.misfit.get().map(|MisfitQuestion { name, problems }| {
+        store.file().misfit.get().map(|MisfitQuestion { name, problems }| {
             let more = problems.len().checked_sub(MAX_PROBLEMS).filter(|more| 0 < *more);
             let shown = problems.into_iter().take(MAX_PROBLEMS).chain(more.map(|more| format!("and {more} more")));
             view! {
@@ -190,7 +190,7 @@ pub(crate) fn MisfitDialog() -> impl IntoView {
     view! {
         <Dialog
             title="These events do not fit your views"
-            is_open=Signal::derive(move || store.misfit.with(Option::is_some))
+            is_open=Signal::derive(move || store.file().misfit.with(Option::is_some))
             on_close=move |()| store.cancel_opening()
         >
             <div class="workspace-question">

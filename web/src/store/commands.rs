@@ -5,7 +5,8 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::now_ms;
-use crate::model::form::{FilledCommand, OfferedCommand};
+use crate::model::form::shop::FIRST_ORDER;
+use crate::model::form::{CommandDraft, FilledCommand, OfferedCommand, SendingKey};
 
 /// A command that was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +22,25 @@ pub(crate) struct SentCommand {
     pub(crate) took_ms: Option<u64>,
 }
 
+/// The form for commands, and what it has sent.
+#[derive(Clone, Copy)]
+pub(crate) struct Sending {
+    pub(crate) draft: RwSignal<CommandDraft>,
+    pub(crate) key: RwSignal<SendingKey>,
+    /// The latest comes first.
+    pub(crate) sent: RwSignal<Vec<SentCommand>>,
+}
+
+impl Default for Sending {
+    fn default() -> Self {
+        Self {
+            draft: RwSignal::new(CommandDraft::for_stream(FIRST_ORDER)),
+            key: RwSignal::new(SendingKey::new(fresh_key())),
+            sent: RwSignal::default(),
+        }
+    }
+}
+
 /// Returns a new idempotency key: the time, and a random number in case another page makes a key at
 /// the same time.
 pub(crate) fn fresh_key() -> String {
@@ -30,6 +50,10 @@ pub(crate) fn fresh_key() -> String {
 }
 
 impl Store {
+    pub(crate) fn sending(self) -> Sending {
+        self.sending.get_value()
+    }
+
     /// Returns the commands that the followed server decides.
     pub(crate) fn server_commands(self) -> Vec<OfferedCommand> {
         self.connection().with(|connection| {
@@ -39,18 +63,21 @@ impl Store {
 
     /// Sends a command with the key that the form shows for it.
     pub(crate) fn dispatch(self, command: FilledCommand) {
-        let key = self.sending_key.write().send(&command, fresh_key());
+        let key = self.sending().key.write().send(&command, fresh_key());
         let is_same = |it: &SentCommand| it.key == key && it.command == command;
         // The worker repeats a command by itself until it has an outcome.
-        if self.sent.with_untracked(|all| all.iter().any(|it| it.outcome.is_none() && is_same(it)))
+        if self
+            .sending()
+            .sent
+            .with_untracked(|all| all.iter().any(|it| it.outcome.is_none() && is_same(it)))
         {
             return;
         }
-        let number = self.sent.with_untracked(Vec::len) + 1;
+        let number = self.sending().sent.with_untracked(Vec::len) + 1;
         let FilledCommand { command_type, stream, data } = command.clone();
         let request = Request::Dispatch { key: key.clone(), stream, command_type, data };
         let sent = SentCommand { number, key, command, outcome: None, took_ms: None };
-        self.sent.update(|all| all.insert(0, sent));
+        self.sending().sent.update(|all| all.insert(0, sent));
         let begun = now_ms();
         self.ask(request, move |reply| {
             let outcome = match reply {
@@ -67,10 +94,10 @@ impl Store {
     fn finish(self, number: usize, outcome: CommandOutcome, took_ms: f64) {
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it fits")]
         let took_ms = Some(took_ms as u64);
-        self.sent.update(|all| {
+        self.sending().sent.update(|all| {
             if let Some(sent) = all.iter_mut().find(|sent| sent.number == number) {
                 if !matches!(outcome.result, CommandResult::Unavailable { .. }) {
-                    self.sending_key.update(|key| key.settle(&sent.key));
+                    self.sending().key.update(|key| key.settle(&sent.key));
                 }
                 sent.outcome = Some(outcome);
                 sent.took_ms = took_ms;

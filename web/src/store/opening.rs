@@ -1,6 +1,9 @@
 //! Opening files, URLs, servers and simulations.
 
-use everview_protocol::session::{ChosenMapping, Reply, Request, Source, StepState, Warning};
+use everview_protocol::session::{
+    ChosenMapping, EncodingQuestion, MappingQuestion, MisfitQuestion, OpeningState, Reply, Request,
+    Source, StepState, Warning,
+};
 use leptos::prelude::*;
 
 use super::Store;
@@ -8,7 +11,28 @@ use crate::model::files;
 use crate::model::route::{Route, SourceLink};
 use crate::model::tour::EntryPoint;
 
+/// The file that is being opened, and the questions about it that wait for an answer.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct OpeningFile {
+    pub(crate) progress: RwSignal<Option<OpeningState>>,
+    pub(crate) encoding: RwSignal<Option<EncodingQuestion>>,
+    pub(crate) mapping: RwSignal<Option<MappingQuestion>>,
+    pub(crate) misfit: RwSignal<Option<MisfitQuestion>>,
+}
+
+impl OpeningFile {
+    fn close_questions(self) {
+        self.encoding.set(None);
+        self.mapping.set(None);
+        self.misfit.set(None);
+    }
+}
+
 impl Store {
+    pub(crate) fn file(self) -> OpeningFile {
+        self.file.get_value()
+    }
+
     /// Opens files of this computer as one log, in the order of their names.
     pub(crate) fn open_files(self, list: &web_sys::FileList) {
         self.open_files_as(list, None);
@@ -84,8 +108,14 @@ impl Store {
 
     /// Reads the waiting file with a mapping.
     pub(crate) fn confirm_mapping(self, chosen: ChosenMapping) {
-        self.mapping.set(None);
+        self.file().mapping.set(None);
         self.send(Request::ConfirmMapping(chosen));
+    }
+
+    /// Reads on in the waiting file with the encoding of a label.
+    pub(crate) fn choose_encoding(self, label: String) {
+        self.file().encoding.set(None);
+        self.send(Request::ChooseEncoding(label));
     }
 
     /// Shows the events so far of the file that is being opened.
@@ -95,8 +125,7 @@ impl Store {
 
     /// Cancels the file that is being opened.
     pub(crate) fn cancel_opening(self) {
-        self.mapping.set(None);
-        self.misfit.set(None);
+        self.file().close_questions();
         self.send(Request::CancelOpening);
         self.stay();
     }
@@ -104,8 +133,7 @@ impl Store {
     pub(super) fn begin_opening(self) {
         self.notice.set(None);
         self.warning.set(None);
-        self.mapping.set(None);
-        self.misfit.set(None);
+        self.file().close_questions();
         self.origin().is_stranded.set(false);
         self.announce_place();
     }
@@ -120,7 +148,7 @@ impl Store {
     }
 
     fn give_up(self, notice: String) {
-        self.mapping.set(None);
+        self.file().mapping.set(None);
         self.notice.set(Some(notice));
         self.stay();
     }
@@ -136,7 +164,7 @@ impl Store {
         self.travel().tour.update(|tour| {
             *tour = tour.filter(|(entry_point, _)| *entry_point == EntryPoint::Events);
         });
-        self.sent.set(Vec::new());
+        self.sending().sent.set(Vec::new());
         self.editing().draft.set(None);
         self.connection().set(None);
         self.simulated().cluster.set(None);

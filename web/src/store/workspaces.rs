@@ -50,7 +50,7 @@ impl Store {
 
     /// Opens the file whose events do not fit its workspace.
     pub(crate) fn answer_misfit(self, answer: MisfitAnswer) {
-        self.misfit.set(None);
+        self.file().misfit.set(None);
         self.send(Request::AnswerMisfit(answer));
     }
 

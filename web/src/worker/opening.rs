@@ -4,6 +4,8 @@
 //! cancelled. The user can have the events so far shown earlier. The rest is then read into the
 //! engine that is shown. Several files are read into the same engine, one after the other (`series`).
 
+mod decoding;
+mod error;
 mod preview;
 mod question;
 mod remembered;
@@ -13,13 +15,15 @@ use everview_core::{
     Capsule, DUPLICATE_WINDOW, Engine, ForkPlan, Format, Limits, Mapping, MappingError, Position,
     Reader, RefuseReason, TimeFormat, sample,
 };
-use everview_protocol::session::{MappingQuestion, OpeningState, Source};
+use everview_protocol::session::{EncodingQuestion, MappingQuestion, OpeningState, Source};
 use everview_sync::definitions;
 
 use super::proposal::proposal_for;
 use super::saved_session::ReadReport;
-use super::unpack::{UnpackError, Unpacker};
+use super::unpack::Unpacker;
 use super::workspace::Workspace;
+use decoding::{Decoded, Decoding, UTF_8};
+pub(super) use error::OpeningError;
 use question::{is_cloud_events, question, refused_samples, unclear_time};
 use remembered::StoredMappingUse;
 use series::FileSeries;
@@ -43,9 +47,6 @@ pub(super) const LIMITS: Limits = Limits {
     checkpoint_events: 1 << 15,
 };
 
-/// The advice for files that are too long.
-const ELSEWHERE: &str = "`everview replay` reads files of any length";
-
 /// The unpacked bytes from which on the ratio is checked.
 const SUSPICIOUS_BYTES: u64 = 64 << 20;
 
@@ -57,7 +58,8 @@ pub(super) struct FileOpener {
     name: String,
     url: Option<String>,
     unpacker: Unpacker,
-    is_ended: bool,
+    decoding: Decoding,
+    progress: InputProgress,
     /// The number of bytes so far, as they are stored.
     bytes: u64,
     total: Option<u64>,
@@ -89,6 +91,14 @@ pub(super) struct FileOpener {
     own_views: Option<OwnViews>,
 }
 
+/// How far the bytes of a file have come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum InputProgress {
+    Arriving,
+    Arrived,
+    Decoded,
+}
+
 /// The definitions and boards that come with a file.
 pub(super) struct OwnViews {
     pub(super) definitions: String,
@@ -110,68 +120,12 @@ pub(super) enum OpeningStep {
     Hungry,
     /// The user has to confirm the mapping first.
     Asks(Box<MappingQuestion>),
+    /// The user has to choose the encoding first.
+    AsksEncoding(EncodingQuestion),
     /// No record can be read, as the sentence explains. The user can correct the mapping.
     Unreadable(Box<MappingQuestion>, String),
     /// Everything is read.
     Done,
-}
-
-/// The reason why a file cannot be opened.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum OpeningError {
-    /// It cannot be unpacked.
-    #[error(transparent)]
-    Unpack(#[from] UnpackError),
-    /// It is empty.
-    #[error("it is empty")]
-    Empty,
-    /// It is HTML or XML, which servers send for wrong URLs. It would be read as CSV.
-    #[error("it is HTML or XML; events are read from NDJSON, a JSON array or CSV")]
-    Markup,
-    /// It has another format.
-    #[error("{0}")]
-    Foreign(RefuseReason),
-    /// It is a capsule among other files.
-    #[error("it is a capsule, which can only be opened alone")]
-    Capsule,
-    /// Each of several files was left out.
-    #[error("{0}")]
-    AllLeftOut(String),
-    /// It is too long, which is known before it is read.
-    #[error("it has {} MB, and {} MB are the most that is opened here: {ELSEWHERE}", found >> 20, LIMITS.input_bytes >> 20)]
-    TooLong {
-        /// Its size in bytes.
-        found: u64,
-    },
-    /// It is too long, which was not known before: it was packed, or had no length.
-    #[error("it goes on after {} MB, the most that is opened here: {ELSEWHERE}", LIMITS.input_bytes >> 20)]
-    GoesOn,
-    /// Its events take too much memory.
-    #[error("its first {events} events take {} MB of memory, and a tab can hold no more: {ELSEWHERE}", bytes >> 20)]
-    Full {
-        /// The number of events that were read.
-        events: u64,
-        /// The bytes that they take.
-        bytes: u64,
-    },
-    /// It unpacks to far more than events do.
-    #[error(
-        "it unpacks to more than {SUSPICIOUS_RATIO} times its size, as a file does that is made to do harm"
-    )]
-    Bomb,
-    /// It contains no events.
-    #[error("none of its {refused} records is an event; the first, in line {line}: {reason}")]
-    NoEvent {
-        /// The number of records.
-        refused: u64,
-        /// The line of the first record.
-        line: u64,
-        /// The reason why the first record is refused.
-        reason: String,
-    },
-    /// A field of the mapping cannot be read.
-    #[error("the mapping is not usable: {0}")]
-    Mapping(#[from] MappingError),
 }
 
 /// A log that was opened.
@@ -197,7 +151,8 @@ impl FileOpener {
             name,
             url,
             unpacker: Unpacker::default(),
-            is_ended: false,
+            decoding: Decoding::default(),
+            progress: InputProgress::Arriving,
             bytes: 0,
             total,
             unpacked: 0,
@@ -235,7 +190,7 @@ impl FileOpener {
 
     /// Records that the file has ended.
     pub(super) fn end(&mut self) {
-        self.is_ended = true;
+        self.progress = InputProgress::Arrived;
         self.unpacker.end();
     }
 
@@ -303,13 +258,24 @@ impl FileOpener {
         if let Some(found) = self.total.filter(|total| LIMITS.input_bytes < *total) {
             return Err(OpeningError::TooLong { found });
         }
-        let Some(chunk) = self.unpacker.chunk()? else {
-            return if self.is_ended { self.end_of_input() } else { Ok(OpeningStep::Hungry) };
-        };
-        self.unpacked += chunk.len() as u64;
+        let bytes = self.unpacker.chunk()?;
+        let is_last = bytes.is_none();
+        match self.progress {
+            InputProgress::Arriving if is_last => return Ok(OpeningStep::Hungry),
+            InputProgress::Decoded => return self.end_of_input(),
+            InputProgress::Arriving | InputProgress::Arrived => {}
+        }
+        let bytes = bytes.unwrap_or_default();
+        self.unpacked += bytes.len() as u64;
         let credible = self.unpacker.packed_bytes() * SUSPICIOUS_RATIO;
         if credible.max(SUSPICIOUS_BYTES) < self.unpacked {
             return Err(OpeningError::Bomb);
+        }
+        let Decoded::Text(chunk) = self.decoding.take(bytes, is_last)? else {
+            return self.ask_for_encoding();
+        };
+        if is_last {
+            self.progress = InputProgress::Decoded;
         }
         let Some(reading) = &mut self.reading else {
             self.start.extend_from_slice(&chunk);
@@ -345,6 +311,27 @@ impl FileOpener {
         if reading.reader.is_full() { Err(OpeningError::GoesOn) } else { Ok(OpeningStep::Again) }
     }
 
+    /// Asks about bytes that are not UTF-8, unless the file is no text or the chosen encoding allows them.
+    fn ask_for_encoding(&mut self) -> Result<OpeningStep, OpeningError> {
+        let start = [&self.start, self.decoding.held()].concat();
+        let is_foreign = matches!(Format::foreign(&start), Some(RefuseReason::Foreign { .. }));
+        let question = self.decoding.question(&self.name);
+        let label = if self.reading.is_none() && (is_foreign || Capsule::is_begun(&start)) {
+            Some(UTF_8)
+        } else {
+            let mut labels = question.choices.iter().map(|choice| choice.label.as_str());
+            labels.find(|label| Some(*label) == self.decoding.chosen.as_deref())
+        };
+        let Some(label) = label else { return Ok(OpeningStep::AsksEncoding(question)) };
+        self.decoding.begin(label)?;
+        Ok(OpeningStep::Again)
+    }
+
+    /// Reads on with the encoding of a label. It also serves the later files that are not UTF-8.
+    pub(super) fn choose_encoding(&mut self, label: String) {
+        self.decoding.chosen = Some(label);
+    }
+
     fn end_of_input(&mut self) -> Result<OpeningStep, OpeningError> {
         if Capsule::is_begun(&self.start) {
             return Ok(OpeningStep::Done);
@@ -372,6 +359,11 @@ impl FileOpener {
             return self.read_as(&mapping, times);
         }
         let records = sample(Format::detect(&self.start), &self.start, 20);
+        if records.is_empty() && !self.is_whole && self.start.len() <= LIMITS.record_bytes {
+            // The first record may be a long wrapper.
+            self.wanted_bytes = 4 * self.start.len();
+            return Ok(OpeningStep::Again);
+        }
         // If no record can be parsed, the attempt to read them gives the reasons.
         if records.is_empty() || records.iter().any(|record| is_cloud_events(record)) {
             return self.read_as(&Mapping::cloud_events(), None);
@@ -433,12 +425,12 @@ impl FileOpener {
         mapping: &Mapping,
         times: Option<TimeFormat>,
     ) -> Result<OpeningStep, OpeningError> {
-        let reader = self.reader(mapping, times)?;
-        if !self.is_whole && reader.needs_longer_start(&self.start) {
+        let mut reader = self.reader(mapping, times)?;
+        if !reader.settle(&self.start, self.is_whole) {
             self.wanted_bytes = 4 * self.start.len();
             return Ok(OpeningStep::Again);
         }
-        let glance = self.glance(self.reader(mapping, times)?);
+        let glance = self.glance(reader.clone());
         let asked = |unclear_time| {
             Box::new(MappingQuestion { guess: mapping.clone(), unclear_time, ..self.question() })
         };

@@ -11,6 +11,7 @@ mod database;
 mod inquiry;
 mod links;
 mod port;
+mod questions;
 mod receive;
 mod record_store;
 mod server;
@@ -25,10 +26,7 @@ use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
-use everview_protocol::session::{
-    ChosenMapping, Keeping, MappingQuestion, OpeningState, Reply, Source, Update, Warning,
-    WorkerMessage,
-};
+use everview_protocol::session::{Keeping, OpeningState, Source, Update, Warning, WorkerMessage};
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
 use wasm_bindgen_futures::spawn_local;
@@ -41,6 +39,8 @@ use super::saved_session::{self, ReopenError};
 use super::session::Session;
 use super::workspace::Workspace;
 use port::Port;
+use questions::ask;
+pub(super) use questions::{choose_encoding, confirm, preview};
 use record_store::RecordStoreError;
 use server::Connection;
 use stream::{ByteStream, StreamError};
@@ -405,31 +405,6 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
     });
 }
 
-/// Reads the waiting file with a mapping that the user confirmed.
-pub(super) fn confirm(shell: &Rc<Shell>, chosen: &ChosenMapping) {
-    let Some(task) = shell.waiting.take() else { return };
-    let confirmed = task.opening.borrow_mut().confirm(&chosen.mapping, chosen.times.as_deref());
-    match confirmed {
-        Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
-        Ok(OpeningStep::Unreadable(question, problem)) => {
-            shell.port.send(WorkerMessage::Update(Update::Notice(problem)));
-            ask(shell, task, *question);
-        }
-        Ok(_) => spawn_local(read(Rc::clone(shell), task)),
-        Err(error) => fail(shell, task.opening.borrow().name(), &error),
-    }
-}
-
-/// Replies with the first events that the waiting file would have with a mapping.
-pub(super) fn preview(shell: &Shell, id: u32, chosen: &ChosenMapping) {
-    let times = chosen.times.as_ref().and_then(|times| times.parse().ok());
-    let reply = shell.waiting.borrow().as_ref().map_or(Reply::Done, |task| {
-        let events = task.opening.borrow().preview(&chosen.mapping, times);
-        events.map_or_else(Reply::Invalid, Reply::Events)
-    });
-    shell.port.send(WorkerMessage::Reply { id, reply });
-}
-
 /// Shows the events that were read so far. The rest is added to them.
 pub(super) fn show_opening(shell: &Shell) {
     let shown = shell.arriving.borrow().as_ref().and_then(|it| it.opening.borrow_mut().show());
@@ -473,13 +448,14 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
                 Err(error) => return fail_reading(&shell, &task, &error),
             },
             Ok(OpeningStep::Asks(question)) => {
-                *shell.arriving.borrow_mut() = None;
-                return ask(&shell, task, *question);
+                return ask(&shell, task, Update::Mapping(*question));
+            }
+            Ok(OpeningStep::AsksEncoding(question)) => {
+                return ask(&shell, task, Update::Encoding(question));
             }
             Ok(OpeningStep::Unreadable(question, problem)) => {
-                *shell.arriving.borrow_mut() = None;
                 shell.port.send(WorkerMessage::Update(Update::Notice(problem)));
-                return ask(&shell, task, *question);
+                return ask(&shell, task, Update::Mapping(*question));
             }
             Ok(OpeningStep::Done) => {
                 let Some(file) = task.later.pop_front() else {
@@ -499,12 +475,6 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
             }
         }
     }
-}
-
-/// Asks the user how to read a file, which waits for the answer.
-fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
-    shell.port.send(WorkerMessage::Update(Update::Mapping(question)));
-    *shell.waiting.borrow_mut() = Some(task);
 }
 
 /// Shows a file that was read to its end, unless it is shown already.

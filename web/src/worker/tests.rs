@@ -7,6 +7,7 @@ mod budget;
 mod building;
 mod capsule;
 mod defining;
+mod encodings;
 mod followed;
 mod futures;
 mod kept;

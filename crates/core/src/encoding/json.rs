@@ -130,6 +130,11 @@ impl<'a> Json<'a> {
         self.members().filter(|(name, _)| name == field).map(|(_, value)| value).last()
     }
 
+    /// Returns the value that a path of fields leads to.
+    pub(crate) fn at(self, path: &[alloc::string::String]) -> Option<Self> {
+        path.iter().try_fold(self, |json, name| json.get(name))
+    }
+
     /// Returns the fields of an object in their order, or none for any other value.
     pub fn members(self) -> Members<'a> {
         Members { walker: JsonWalker::inside(self.text, b'{') }

@@ -6,8 +6,10 @@
 //! 192.0.2.1 - ada [02/Mar/2026:10:05:01 +0000] "GET /a?b=1 HTTP/1.1" 200 511 "referer" "user agent"
 //! ```
 //!
-//! A virtual host may stand before the client. Whatever a server adds at the end is kept as `extra`.
+//! A virtual host may stand before the client, and proxies after it, as `X-Forwarded-For` lists them.
+//! Whatever a server adds at the end is kept as `extra`.
 
+use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -31,12 +33,24 @@ impl Mapping {
     /// assert_eq!(Mapping::of_access_log(b"client,method,time\n"), None);
     /// ```
     pub fn of_access_log(start: &[u8]) -> Option<Self> {
-        is_first_line(&first_text_line(start)).then(|| Self {
+        is_first_line(first_text_line(start)).then(|| Self {
             event_type: Some("method".into()),
             subject: Some("client".into()),
             time: Some("time".into()),
             ..Self::default()
         })
+    }
+
+    /// Returns it with the fields of [`Mapping::of_access_log`] that it leaves out, if the input is one.
+    #[must_use]
+    pub fn or_of_access_log(self, start: &[u8]) -> Self {
+        let Some(usual) = Self::of_access_log(start) else { return self };
+        Self {
+            event_type: self.event_type.or(usual.event_type),
+            subject: self.subject.or(usual.subject),
+            time: self.time.or(usual.time),
+            ..self
+        }
     }
 }
 
@@ -62,6 +76,7 @@ fn parse(line: &str) -> Option<String> {
     let (request, rest) = quoted(rest)?;
     let (status, rest) = word(rest);
     let (bytes, mut rest) = word(rest);
+    let (before, proxies) = without_proxies(before);
     let words: Vec<&str> = before.split_ascii_whitespace().collect();
     let (host, client, ident, user) = match &words[..] {
         [host, client, "-", user @ ..] if !user.is_empty() => (*host, *client, "-", user.join(" ")),
@@ -103,13 +118,29 @@ fn parse(line: &str) -> Option<String> {
             rest = after;
         }
     }
-    for (name, text) in [("host", host), ("ident", ident), ("extra", rest.trim_ascii())] {
+    let extra = rest.trim_ascii();
+    for (name, text) in [("host", host), ("ident", ident), ("proxies", proxies), ("extra", extra)] {
         if !matches!(text, "" | "-") {
             put_text(name, text, &mut out);
         }
     }
     out.push('}');
     Some(out)
+}
+
+/// Cuts the addresses after the first one out of a list with which a text begins, and returns them too.
+fn without_proxies(text: &str) -> (Cow<'_, str>, &str) {
+    let is_address = |text: &str| {
+        let is_part = |it: char| it.is_ascii_hexdigit() || it == '.' || it == ':';
+        text == "unknown" || 2 <= text.matches(['.', ':']).count() && text.chars().all(is_part)
+    };
+    let split = || {
+        let (client, rest) = text.split_once(',')?;
+        let (proxies, rest) = rest.split_once(" - ")?;
+        let is_list = proxies.split(',').chain([client]).all(|it| is_address(it.trim_ascii()));
+        is_list.then(|| ([client, " - ", rest].concat().into(), proxies.trim_ascii()))
+    };
+    split().unwrap_or((text.into(), ""))
 }
 
 /// Splits off the first word.

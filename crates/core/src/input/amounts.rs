@@ -3,12 +3,18 @@
 use alloc::borrow::Cow;
 
 const CURRENCIES: [char; 5] = ['$', '€', '£', '¥', '₹'];
-const MINUS: [char; 2] = ['-', '−'];
+const MINUS: [char; 3] = ['-', '−', '–'];
 
 /// A field without its currency sign, and with a plain minus in front.
 pub(super) struct Amount<'a> {
     pub(super) text: Cow<'a, str>,
     pub(super) currency: Option<char>,
+}
+
+/// Returns true for the sign of a country's own currency, as in `CA$10.00`.
+pub(super) fn has_country_sign(field: &str) -> bool {
+    let before = field.split_once(CURRENCIES).map(|(before, _)| before);
+    before.is_some_and(|before| before.ends_with(|it: char| it.is_ascii_uppercase()))
 }
 
 impl<'a> Amount<'a> {
@@ -34,9 +40,15 @@ impl<'a> Amount<'a> {
             currency = currency.or(CURRENCIES.contains(&sign).then_some(sign));
         }
         let has_brackets = before.contains('(') && after.contains(')');
-        let known = usize::from(currency.is_some()) + minuses + 2 * usize::from(has_brackets);
+        let is_amount = currency.is_some() || digits.contains(['.', ',']);
+        // `+491234` is rather a phone number.
+        let has_plus = is_amount && minuses == 0 && (before.contains('+') || after.contains('+'));
+        let known = usize::from(currency.is_some())
+            + usize::from(has_plus)
+            + minuses
+            + 2 * usize::from(has_brackets);
         // `(3)` is rather a footnote, and `18-` a range.
-        let is_clear = currency.is_some() || after.is_empty() || digits.contains(['.', ',']);
+        let is_clear = is_amount || after.is_empty();
         let text = match minuses + usize::from(has_brackets) {
             0 => digits.into(),
             1 => ["-", digits].concat().into(),

@@ -1,19 +1,21 @@
 //! Turns CSV lines into JSON objects.
 
 use alloc::borrow::Cow;
+use alloc::collections::BTreeMap;
+use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::RefuseReason;
-use super::csv_columns::CsvColumns;
+use super::csv_columns::{CsvColumns, is_number};
+use super::{NoticeKind, RefuseReason};
 use crate::encoding::json::quote;
-use crate::value::time::parse;
 
 /// The header of a CSV file: the names of the fields and the separator.
 #[derive(Debug, Clone)]
 pub(super) struct CsvHeader {
     names: Vec<String>,
-    /// The JSON before each value of a row, such as `,"total":`.
+    width: usize,
+    /// The JSON before each value of a row, such as `,"total":`, once the names are unique.
     prefixes: Vec<String>,
     dialect: CsvDialect,
 }
@@ -39,12 +41,44 @@ impl CsvHeader {
         let dialect = CsvDialect { delimiter, is_spaced };
         let fields = fields(line, dialect, 0)?;
         let names: Vec<String> = fields.iter().map(|name| name.trim_ascii().into()).collect();
-        let prefix = |(column, name): (usize, &String)| {
+        let width = names.iter().rposition(|name| !name.is_empty()).map_or(0, |last| last + 1);
+        Ok(Self { names, width, prefixes: Vec::new(), dialect })
+    }
+
+    /// Gives each column a name of its own, such as `distance_2`, and returns the notices about that.
+    pub(super) fn rename_repeated(&mut self) -> Vec<NoticeKind> {
+        // The number of columns that had each name so far.
+        let mut counts = BTreeMap::new();
+        for name in &self.names {
+            counts.insert(name.clone(), 0_usize);
+        }
+        let mut notices = Vec::new();
+        for (column, name) in self.names.iter_mut().enumerate() {
+            let count = counts.entry(name.clone()).or_default();
+            *count += 1;
+            if 1 < *count {
+                let mut given = match name.as_str() {
+                    "" => format!("column_{}", column + 1),
+                    name => format!("{name}_{count}"),
+                };
+                while counts.contains_key(&given) {
+                    given.push('_');
+                }
+                counts.insert(given.clone(), 1);
+                let column = core::mem::replace(name, given.clone());
+                notices.extend(
+                    (!column.is_empty()).then_some(NoticeKind::SameColumn { column, given }),
+                );
+            }
             let mut prefix = String::from(if column == 0 { "{" } else { "," });
             quote(name, &mut prefix);
-            prefix + ":"
-        };
-        Ok(Self { prefixes: names.iter().enumerate().map(prefix).collect(), names, dialect })
+            self.prefixes.push(prefix + ":");
+        }
+        notices
+    }
+
+    pub(super) fn names(&self) -> &[String] {
+        &self.names
     }
 
     /// Returns the number of names that are not empty.
@@ -52,30 +86,29 @@ impl CsvHeader {
         self.names.iter().filter(|name| !name.is_empty()).count()
     }
 
-    /// Returns true if this line may be a title, a comment or a line of headings above the header.
-    pub(super) fn is_title(&self) -> bool {
-        self.filled() < 2 || self.filled() * 2 <= self.names.len() || self.is_comment()
+    /// Returns the number of columns up to the last one that has a name.
+    pub(super) const fn width(&self) -> usize {
+        self.width
     }
 
-    /// Returns true if a field is an amount or a count rather than a name.
-    pub(super) fn has_number(&self) -> bool {
-        self.names.iter().any(|name| super::csv_columns::is_number(name))
+    /// Returns the fields of those lines that fit it.
+    pub(super) fn rows_among<'a>(&self, lines: &'a [Cow<'_, str>]) -> Vec<Vec<Cow<'a, str>>> {
+        let filled = lines.iter().filter(|line| !self.is_empty(line));
+        filled.filter_map(|line| self.row(line).ok()).collect()
     }
 
-    /// Returns true if this is the first row of a table without a header. Dates or years alone may be names.
-    pub(super) fn is_row(&self) -> bool {
-        self.has_number() && self.names.iter().any(|name| parse::read(name.as_bytes()).is_some())
-    }
-
-    pub(super) fn is_comment(&self) -> bool {
-        self.names[0].starts_with('#')
-    }
-
-    /// Returns a name that several columns share.
-    pub(super) fn repeated_name(&self) -> Option<String> {
-        let mut names: Vec<&String> = self.names.iter().filter(|name| !name.is_empty()).collect();
-        crate::collections::sort::sort(&mut names, Ord::cmp);
-        names.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].clone())
+    /// Returns a field for each column. Empty ones at the end may be missing if they have no name, or be too many.
+    fn row<'a>(&self, line: &'a str) -> Result<Vec<Cow<'a, str>>, RefuseReason> {
+        let expected = self.names.len();
+        let mut fields = fields(line, self.dialect, expected)?;
+        while expected < fields.len() && fields.last().is_some_and(|last| last.is_empty()) {
+            fields.pop();
+        }
+        if !(self.width..=expected).contains(&fields.len()) {
+            return Err(RefuseReason::FieldCount { expected, found: fields.len() });
+        }
+        fields.resize(expected, Cow::Borrowed(""));
+        Ok(fields)
     }
 
     /// Returns true if a line has only delimiters and space.
@@ -87,10 +120,6 @@ impl CsvHeader {
         self.dialect.delimiter
     }
 
-    pub(super) fn name(&self, column: usize) -> Option<&str> {
-        self.names.get(column).map(String::as_str)
-    }
-
     /// Returns a line as a JSON object. An empty field becomes null. The kind of its column decides
     /// about any other.
     pub(super) fn object(
@@ -98,14 +127,9 @@ impl CsvHeader {
         line: &str,
         columns: &mut CsvColumns,
     ) -> Result<String, RefuseReason> {
-        let mut fields = fields(line, self.dialect, self.names.len())?;
-        while fields.len() > self.names.len() && fields.last().is_some_and(|last| last.is_empty()) {
-            fields.pop();
-        }
-        if fields.len() != self.names.len() {
-            let expected = self.names.len();
-            let found = fields.len();
-            return Err(RefuseReason::FieldCount { expected, found });
+        let fields = self.row(line)?;
+        if fields.iter().any(|field| field.is_empty()) && is_total(&fields) {
+            return Err(RefuseReason::Total);
         }
         let prefix_bytes: usize = self.prefixes.iter().map(String::len).sum();
         let mut out = String::with_capacity(line.len() + prefix_bytes + 4 * fields.len());
@@ -116,6 +140,17 @@ impl CsvHeader {
         out.push('}');
         Ok(out)
     }
+}
+
+/// The words that stand before the total of a table.
+const TOTALS: [&str; 7] = ["total", "totals", "subtotal", "grand total", "sum", "summe", "gesamt"];
+
+fn is_total(fields: &[Cow<'_, str>]) -> bool {
+    let mut filled = fields.iter().filter(|field| !field.is_empty());
+    let is_label = |field: &Cow<'_, str>| {
+        TOTALS.iter().any(|word| field.trim_matches([' ', ':']).eq_ignore_ascii_case(word))
+    };
+    filled.next().is_some_and(is_label) && filled.all(|field| is_number(field))
 }
 
 /// Returns the fields of a line. In a field that does not begin with a quote, quotes are plain
@@ -162,7 +197,7 @@ fn fields(
 }
 
 /// The problem with a quote that swallows the following lines.
-pub(super) const NEVER_CLOSED: &str = "a quote that is never closed";
+const NEVER_CLOSED: &str = "a quote that is never closed";
 
 /// Returns the text of a quoted field that begins at `open`, and the offset after its closing
 /// quote.

@@ -8,7 +8,8 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::amounts::Amount;
+use super::NoticeKind;
+use super::amounts::{Amount, has_country_sign};
 use super::suggest_mapping::words;
 use crate::encoding::json::{Json, quote};
 
@@ -50,7 +51,7 @@ pub(super) struct CsvColumns {
     has_commas: bool,
     /// No column of the first records showed the decimal mark.
     is_mark_unknown: bool,
-    /// Values since the last call of [`Self::take_odd`] that are not numbers in a column of
+    /// Values since the last call of [`Self::take_notices`] that are not numbers in a column of
     /// numbers, each with its column.
     odd: Vec<(usize, String)>,
     /// A value of each column whose point or comma may be a decimal mark or a thousands separator,
@@ -58,6 +59,8 @@ pub(super) struct CsvColumns {
     unclear: Vec<(usize, String)>,
     /// The currency sign of each column's first amounts.
     currencies: Vec<Option<char>>,
+    /// The same for the files before this one, by the names of their columns.
+    earlier_currencies: Vec<(String, char)>,
     /// The [`ColumnSample::written`] of each column.
     spellings: Vec<BTreeMap<String, usize>>,
     /// Later numbers that differ from one of the first only in the zeros at their end, each with its
@@ -105,7 +108,9 @@ impl CsvColumns {
             let Ok(json) = Json::parse(record) else { continue };
             for (index, (name, value)) in json.members().enumerate() {
                 if columns.len() == index {
-                    columns.push(ColumnSample::new(&name));
+                    let earlier = self.earlier_currencies.iter().find(|(known, _)| *known == name);
+                    let currency = earlier.map(|(_, sign)| *sign);
+                    columns.push(ColumnSample { currency, ..ColumnSample::new(&name) });
                 }
                 if let (Some(text), Some(column)) = (value.as_str(), columns.get_mut(index)) {
                     column.add(&text);
@@ -132,6 +137,17 @@ impl CsvColumns {
         self.kinds = Some(columns.iter().map(|column| column.kind(usual, has_commas)).collect());
         self.currencies = columns.iter().map(|column| column.currency).collect();
         self.spellings = columns.into_iter().map(|column| column.written).collect();
+    }
+
+    /// Takes the currencies of an earlier file of the same log, whose columns have these names.
+    pub(super) fn follow(&mut self, earlier: &Self, names: &[String]) {
+        let own = names.iter().zip(&earlier.currencies);
+        self.earlier_currencies.clone_from(&earlier.earlier_currencies);
+        for (name, sign) in own.filter_map(|(name, sign)| Some((name, (*sign)?))) {
+            if self.earlier_currencies.iter().all(|(known, _)| known != name) {
+                self.earlier_currencies.push((name.clone(), sign));
+            }
+        }
     }
 
     /// Appends a field to `out` as a JSON value.
@@ -198,19 +214,20 @@ impl CsvColumns {
         }
     }
 
-    /// Returns the examples of unclear numbers, each with its column, and forgets them.
-    pub(super) fn take_unclear(&mut self) -> Vec<(usize, String)> {
-        core::mem::take(&mut self.unclear)
-    }
-
-    /// Returns the numbers that were written with other zeros before, each with its column, and forgets them.
-    pub(super) fn take_respelled(&mut self) -> Vec<(usize, String)> {
-        core::mem::take(&mut self.respelled)
-    }
-
-    /// Returns the values that did not fit their columns, each with its column, and forgets them.
-    pub(super) fn take_odd(&mut self) -> Vec<(usize, String)> {
-        core::mem::take(&mut self.odd)
+    /// Returns the notices about the values since the last call, for columns of these names.
+    pub(super) fn take_notices(&mut self, names: &[String]) -> Vec<NoticeKind> {
+        let name = |column: usize| names.get(column).cloned().unwrap_or_default();
+        let mut notices = Vec::new();
+        for (column, value) in self.unclear.drain(..) {
+            notices.push(NoticeKind::UnclearNumber { value, column: name(column) });
+        }
+        for (column, value) in self.odd.drain(..) {
+            notices.push(NoticeKind::OddValue { value, column: name(column) });
+        }
+        for (column, value) in self.respelled.drain(..) {
+            notices.push(NoticeKind::TrailingZeros { value, column: name(column) });
+        }
+        notices
     }
 }
 
@@ -373,6 +390,7 @@ impl ColumnSample {
             .starts_with(|first: char| first.is_ascii_digit())
         {
             self.others += 1;
+            self.has_other_currency |= has_country_sign(field);
             return;
         }
         self.values += 1;
@@ -477,7 +495,9 @@ mod tests {
             ("cost", &["1'234.50", "7"], "1234.50 7 "),
             ("cost", &["$1,201.00", "-$12.75", "($4.50)", "3"], "1201.00 -12.75 -4.50 3 "),
             ("cost", &["1.201,00 €", "−12,75 €", "4,50-"], "1201.00 -12.75 -4.50 "),
+            ("cost", &["+1.201,00", "–12,75", "+ 4,50 €"], "1201.00 -12.75 4.50 "),
             ("cost", &["$1.50", "€2.50"], "\"$1.50\" \"€2.50\" "),
+            ("cost", &["$1", "$2", "$3", "$4", "CA$5"], "\"$1\" \"$2\" \"$3\" \"$4\" \"CA$5\" "),
             ("note", &["(1)", "18-"], "\"(1)\" \"18-\" "),
             ("zip", &["75001", "01000"], "\"75001\" \"01000\" "),
             ("customer", &["42", "abc"], "\"42\" \"abc\" "),
@@ -520,7 +540,7 @@ mod tests {
         ] {
             let mut columns = CsvColumns::default();
             columns.decide(&[record.into()], true);
-            assert_eq!(columns.take_unclear(), unclear, "{record}");
+            assert_eq!(columns.unclear, unclear, "{record}");
         }
         assert_eq!(column("cost", &["1.234", "5.678,5"], true), "1234 5678.5 ");
         let records = ["{\"a\":\"1.234\",\"b\":\"7,5\"}".into()];
@@ -543,7 +563,8 @@ mod tests {
             out.push(' ');
         }
         assert_eq!(out, "2 \"two\" \"03\" \"x\" \"5\" 7 8 ");
-        assert_eq!(columns.take_odd(), [(0, "two".into()), (0, "03".into())]);
-        assert!(columns.take_odd().is_empty());
+        assert_eq!(columns.odd, [(0, "two".into()), (0, "03".into())]);
+        assert_eq!(columns.take_notices(&[]).len(), 2);
+        assert_eq!(columns.take_notices(&[]), []);
     }
 }

@@ -1,11 +1,10 @@
-//! Detects the form of an input from its first bytes: its encoding, its line ends, and how its
-//! records are separated. It also recognises files that hold no events.
+//! Detects the form of an input from its first bytes: its line ends, and how its records are
+//! separated. It also recognises files that hold no events.
 
 use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::encoding::Utf16Decoder;
 use super::{BYTE_ORDER_MARK, Format, RefuseReason, access_log, embedded_json};
 use crate::encoding::json::{Json, JsonProblem};
 
@@ -15,10 +14,9 @@ const MAX_SNIFFED_BYTES: usize = 1 << 16;
 /// The greatest number of lines that are looked at.
 const MAX_SNIFFED_LINES: usize = 20;
 
-/// The form of an input: its encoding and how its lines are read.
-#[derive(Debug, Clone, Default)]
+/// The form of an input: how its lines are read.
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct InputForm {
-    pub(super) utf16: Option<Utf16Decoder>,
     /// Lines end with a carriage return alone.
     pub(super) is_return_only: bool,
     /// JSON objects end with their brackets, since they have several lines each or share a long one.
@@ -32,8 +30,7 @@ impl Format {
     /// if lines have JSON objects after other text, and CSV otherwise. Comments may stand before JSON.
     /// An access log counts as NDJSON, since each of its lines is read as an object.
     pub fn detect(bytes: &[u8]) -> Self {
-        let decoded = decoded(&bytes[..bytes.len().min(MAX_SNIFFED_BYTES)]);
-        let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded).trim_ascii_start();
+        let text = sniffed(bytes).trim_ascii_start();
         let rest = after_comments(text);
         match text.first().copied() {
             Some(b'/' | b'#') if is_array_of_objects(rest) => Self::JsonArray,
@@ -59,14 +56,13 @@ impl Format {
     /// assert!(Format::foreign(b"{\"id\":\"1\"}").is_none());
     /// ```
     pub fn foreign(bytes: &[u8]) -> Option<RefuseReason> {
-        let decoded = decoded(&bytes[..bytes.len().min(MAX_SNIFFED_BYTES)]);
-        let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded);
-        let (found, instead) = if text.trim_ascii_start().starts_with(b"<") {
-            markup(text.trim_ascii_start())
-        } else {
-            binary(bytes)?
-        };
-        Some(RefuseReason::Foreign { found, instead })
+        let text = sniffed(bytes).trim_ascii_start();
+        // UTF-16 may be valid UTF-8, with a zero beside each letter.
+        let has_zeros =
+            matches!(bytes, [1..=255, 0, ..] | [0, 1..=255, ..] | [_, _, 1..=255, 0, ..]);
+        let known = if text.starts_with(b"<") { Some(markup(text)) } else { binary(bytes) };
+        let foreign = known.map(|(found, instead)| RefuseReason::Foreign { found, instead });
+        foreign.or(has_zeros.then_some(RefuseReason::Utf16))
     }
 }
 
@@ -156,29 +152,18 @@ impl InputForm {
         if let Some(reason) = Format::foreign(start) {
             return Some(Err(reason));
         }
-        let decoded = decoded(start);
-        let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded);
+        let text = sniffed(start);
         let is_return_only = format != Format::JsonArray && is_return_only(format, text, is_clear)?;
         let is_multiline =
             format == Format::Ndjson && is_multiline(after_comments(text), is_clear)?;
         let is_access_log = format == Format::Ndjson && access_log::is_first_line(first_line(text));
-        Some(Ok(Self {
-            utf16: Utf16Decoder::of(start),
-            is_return_only,
-            is_multiline,
-            is_access_log,
-        }))
+        Some(Ok(Self { is_return_only, is_multiline, is_access_log }))
     }
-}
 
-impl InputForm {
-    /// Returns the next bytes as UTF-8 with line feeds.
-    pub(super) fn text<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
-        let text = match &mut self.utf16 {
-            Some(decoder) => Cow::Owned(decoder.decode(bytes)),
-            None => Cow::Borrowed(bytes),
-        };
-        if self.is_return_only { Cow::Owned(with_line_feeds(&text)) } else { text }
+    /// Returns the next bytes with line feeds.
+    #[inline]
+    pub(super) fn text(self, bytes: &[u8]) -> Cow<'_, [u8]> {
+        if self.is_return_only { Cow::Owned(with_line_feeds(bytes)) } else { Cow::Borrowed(bytes) }
     }
 }
 
@@ -205,11 +190,10 @@ fn is_array_of_objects(text: &[u8]) -> bool {
     matches!(inside, Some([] | [b'{' | b']', ..]))
 }
 
-fn decoded(start: &[u8]) -> Cow<'_, [u8]> {
-    match Utf16Decoder::of(start) {
-        Some(mut decoder) => Cow::Owned(decoder.decode(start)),
-        None => Cow::Borrowed(start),
-    }
+/// Returns the bytes that are looked at, without a byte order mark.
+fn sniffed(bytes: &[u8]) -> &[u8] {
+    let start = &bytes[..bytes.len().min(MAX_SNIFFED_BYTES)];
+    start.strip_prefix(BYTE_ORDER_MARK).unwrap_or(start)
 }
 
 /// Returns true if the first line ends with a carriage return without a line feed, or none if that
@@ -284,10 +268,9 @@ fn first_line(text: &[u8]) -> &[u8] {
     lines(text).next().unwrap_or_default()
 }
 
-/// Returns the first line of an input that is not empty, in any encoding.
-pub(super) fn first_text_line(start: &[u8]) -> Vec<u8> {
-    let decoded = decoded(&start[..start.len().min(MAX_SNIFFED_BYTES)]);
-    first_line(decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded)).to_vec()
+/// Returns the first line of an input that is not empty.
+pub(super) fn first_text_line(start: &[u8]) -> &[u8] {
+    first_line(sniffed(start))
 }
 
 /// Replaces carriage returns by line feeds.

@@ -1,8 +1,6 @@
 //! Finds JSON after other text in its line, as in logs, server-sent events and JSON text sequences.
 
-use alloc::string::String;
-
-use crate::encoding::json::{Json, JsonProblem, quote};
+use crate::encoding::json::{Json, JsonProblem};
 
 /// The byte before each record of a JSON text sequence (RFC 7464).
 pub(super) const RECORD_SEPARATOR: u8 = 0x1e;
@@ -16,27 +14,6 @@ pub(super) fn split_at_object(line: &str) -> Option<(&str, &str)> {
         line.match_indices('{').take(MAX_TRIED_BRACES).map(|(at, _)| line.split_at(at));
     let (before, json) = begins.find(|(_, json)| Json::parse(json).is_ok())?;
     Some((before.trim_ascii(), json))
-}
-
-/// Returns an object with the `timestamp` and the `key` that Kafka's console consumer has printed before
-/// it. Returns none for any other text, and if the object has such fields itself.
-pub(super) fn with_kafka_fields(before: &str, object: &str) -> Option<String> {
-    let rest = before.strip_prefix("CreateTime:").or(before.strip_prefix("LogAppendTime:"))?;
-    let (time, key) = rest.split_once('\t')?;
-    let key = key
-        .rsplit('\t')
-        .next()
-        .filter(|it| !it.starts_with("Offset:") && !it.starts_with("Partition:"))?;
-    let time: u64 = time.parse().ok()?;
-    let json = Json::from_checked(object);
-    json.members().next().filter(|_| json.get("timestamp").or(json.get("key")).is_none())?;
-    let mut record = alloc::format!("{{\"timestamp\":{time},\"key\":");
-    if key == "null" {
-        record.push_str(key);
-    } else {
-        quote(key, &mut record);
-    }
-    Some(record + "," + object.strip_prefix('{')?)
 }
 
 /// Splits a text before its second object, if that follows directly on the first.

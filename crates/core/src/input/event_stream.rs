@@ -52,8 +52,7 @@ impl Reader {
         let data = data.trim_ascii();
         let limit = self.limits.record_bytes;
         if limit < data.len() {
-            self.records += 1;
-            return sink.refuse(start, RefuseReason::TooLong { limit }, data.as_bytes());
+            return self.refuse(start, RefuseReason::TooLong { limit }, data.as_bytes(), sink);
         }
         // Only a mapping that asks for the name changes the record.
         let is_mapped = matches!(&self.mapping.paths()[EnvelopeRole::Type as usize], Some(path) if *path == ["event"]);

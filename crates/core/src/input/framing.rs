@@ -309,7 +309,11 @@ impl Framer {
     fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl FrameSink) {
         let line = memchr::memchr(b'\n', carry).unwrap_or(carry.len());
         let offset = memchr::memchr(b'"', carry).unwrap_or(0);
-        let reason = RefuseReason::Quote { problem: "a quote that is never closed", offset };
+        let reason = if self.record_bytes < line {
+            RefuseReason::TooLong { limit: self.record_bytes }
+        } else {
+            RefuseReason::Quote { problem: "a quote that is never closed", offset }
+        };
         sink.take_frame(self.start, InputFrame::Refused(&carry[..line], reason));
         let rest = carry.get(line + 1..).unwrap_or(&[]);
         self.state = FramerState::Csv(CsvState::FieldStart);

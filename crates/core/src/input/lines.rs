@@ -10,12 +10,7 @@ impl Reader {
     pub(crate) fn next_line(&self) -> Option<NextLine> {
         let is_plain = matches!(
             self.stage,
-            DetectionStage::Reading(InputForm {
-                utf16: None,
-                is_return_only: false,
-                is_access_log: false,
-                ..
-            })
+            DetectionStage::Reading(InputForm { is_return_only: false, is_access_log: false, .. })
         );
         let is_decided = !self.mapping.is_open() && !self.needs_look_ahead();
         let has_no_limit = self.limits.input_bytes == u64::MAX;

@@ -1,11 +1,13 @@
 //! Looks at the first records of an input before they are read, to detect what a single record does
 //! not show: how times are written, and what the columns of a table hold.
 //!
-//! It only uses the bytes that are there, so no event is held back. If events come one at a time,
-//! the first of them decides. It goes on through a long chunk until the times are clear, so the
-//! host of a file lengthens its first chunk while [`Reader::needs_longer_start`] says so.
+//! In JSON, a first time that shows its format decides alone, so a feed is not held back. Anything
+//! else is decided from windows of a fixed size, so that the sizes of chunks change nothing for a host
+//! that waits for [`Reader::settle`].
 
-use super::times::SeenTimes;
+use alloc::string::String;
+
+use super::times::{SeenTimes, is_evident, is_none};
 use super::{DetectionStage, Format, InputForm, Reader, SampleSink};
 use crate::TimeFormat;
 use crate::encoding::json::Json;
@@ -16,6 +18,21 @@ const WINDOW_BYTES: usize = 1 << 16;
 
 /// The bytes after which nothing is detected any more.
 const MAX_BYTES: usize = 64 << 20;
+
+/// A part of an input that is looked at in one step.
+#[derive(Clone, Copy)]
+struct Window<'a> {
+    bytes: &'a [u8],
+    is_last: bool,
+}
+
+/// Cuts bytes into windows. The last one is shorter than the others, and may be empty.
+fn windows(bytes: &[u8], is_end: bool) -> impl Iterator<Item = Window<'_>> {
+    (0..=bytes.len()).step_by(WINDOW_BYTES).take(MAX_BYTES / WINDOW_BYTES).map(move |from| {
+        let bytes = &bytes[from..bytes.len().min(from + WINDOW_BYTES)];
+        Window { bytes, is_last: is_end && bytes.len() < WINDOW_BYTES }
+    })
+}
 
 impl Reader {
     /// Sets how the times of the input are written. Otherwise this is detected from the first
@@ -47,11 +64,15 @@ impl Reader {
     }
 
     /// Reads dates in the order of an earlier file of the same log, if the first chunk leaves theirs open.
+    /// Amounts in another currency than there stay text.
     #[doc(hidden)]
     #[must_use]
     pub fn after_file(mut self, earlier: Option<&Self>) -> Self {
         let order = |it: &Self| it.mapping.times.format.order.or(it.mapping.times.earlier_order);
         self.mapping.times.earlier_order = earlier.and_then(order);
+        if let Some(earlier) = earlier {
+            self.table.follow(&earlier.table);
+        }
         self
     }
 
@@ -64,27 +85,87 @@ impl Reader {
         self
     }
 
-    /// Returns true if the first bytes of an input leave open how it is read: they hold no whole
-    /// record, or its dates may have the day or the month first. A longer first chunk may decide that.
-    /// It returns false from 64 MiB on.
+    /// Decides how an input is read from its `start`, before that is read. Returns false, and decides
+    /// nothing, if a longer start could lead to another result. `is_whole` says that no more follows.
+    ///
+    /// One record is enough for most JSON. CSV needs 64 KiB, and dates that may begin with the day or
+    /// the month up to 64 MiB. Without this call, the first chunk that has a record decides.
     ///
     /// ```
     /// use everview_core::{Format, Limits, Mapping, Reader};
     ///
     /// let mapping = Mapping { time: Some("day".into()), ..Mapping::default() };
-    /// let reader = Reader::new(Format::Csv, &mapping, "/in", Limits::default())?;
-    /// assert!(reader.needs_longer_start(b"day,n\n01/02/2026,1\n"));
-    /// assert!(!reader.needs_longer_start(b"day,n\n01/02/2026,1\n13/02/2026,1\n"));
+    /// let mut reader = Reader::new(Format::Ndjson, &mapping, "/in", Limits::default())?;
+    /// assert!(!reader.settle(b"{\"day\":\"01/02/2026\"}\n", false));
+    /// assert!(reader.settle(b"{\"day\":\"2026-02-01\"}\n", false));
     /// # Ok::<(), everview_core::MappingError>(())
     /// ```
-    pub fn needs_longer_start(&self, start: &[u8]) -> bool {
-        if MAX_BYTES <= start.len() {
+    pub fn settle(&mut self, start: &[u8], is_whole: bool) -> bool {
+        let is_final = is_whole || MAX_BYTES <= start.len();
+        if !is_final && !self.is_shown_by_first_record(start) && !self.is_shown_by_windows(start) {
+            return false;
+        }
+        self.prepare(start, is_whole);
+        if is_final {
+            self.mapping.times.close();
+        }
+        true
+    }
+
+    fn is_shown_by_first_record(&self, start: &[u8]) -> bool {
+        if self.format == Format::Csv {
             return false;
         }
         let mut ahead = self.clone();
-        ahead.mapping.times.earlier_order = None;
-        ahead.prepare(start, false);
-        ahead.needs_look_ahead()
+        if ahead.mapping.is_open() {
+            ahead.complete(start, false);
+        }
+        ahead.mapping.forget_time();
+        let first = ahead.read_first(start, false);
+        match first.records.first() {
+            Some(record) => ahead.decides_alone(record),
+            // A stream may never end, so its refusals must not wait.
+            None if ahead.mapping.expects_times() => ahead.is_skipping(),
+            None => WINDOW_BYTES <= start.len() || first.has_refusals && start.contains(&b'\n'),
+        }
+    }
+
+    fn is_shown_by_windows(&self, start: &[u8]) -> bool {
+        let whole_windows = &start[..start.len() - start.len() % WINDOW_BYTES];
+        !whole_windows.is_empty() && {
+            let mut ahead = self.clone();
+            ahead.mapping.times.earlier_order = None;
+            ahead.prepare(whole_windows, false);
+            !ahead.needs_look_ahead()
+        }
+    }
+
+    /// Returns true if later records of JSON tell no more about the times than this first one.
+    fn decides_alone(&self, record: &str) -> bool {
+        let time = self.time_of(record).filter(|time| !is_none(*time));
+        let is_clear = |time| self.mapping.times.is_given() || is_evident(time);
+        self.format != Format::Csv && time.map_or(!self.mapping.expects_times(), is_clear)
+    }
+
+    fn time_of<'a>(&self, record: &'a str) -> Option<Json<'a>> {
+        Json::from_checked(record).at(self.mapping.paths()[EnvelopeRole::Time as usize].as_ref()?)
+    }
+
+    /// Reads up to the window with the first record.
+    pub(super) fn read_first(&mut self, next: &[u8], is_end: bool) -> SampleSink {
+        let mut first = SampleSink::new(1);
+        for window in windows(next, is_end) {
+            self.read_window(window, &mut first);
+            if !first.records.is_empty() {
+                break;
+            }
+        }
+        first
+    }
+
+    fn read_window(&mut self, window: Window<'_>, sink: &mut SampleSink) {
+        self.feed(window.bytes, sink);
+        if window.is_last { self.finish(sink) } else { self.release_rows(false, sink) }
     }
 
     pub(super) fn needs_look_ahead(&self) -> bool {
@@ -102,34 +183,28 @@ impl Reader {
             return;
         }
         let is_table = self.format == Format::Csv;
-        let path = self.mapping.paths()[EnvelopeRole::Time as usize].clone();
-        // The time of CloudEvents is optional, so none may ever come.
-        let expects_times = path.is_some() && !self.mapping.is_cloud_events();
+        let expects_times = self.mapping.expects_times();
+        self.mapping.times.doubts_future = expects_times;
         let mut ahead = self.clone();
         ahead.mapping.forget_time();
-        let mut seen = SeenTimes::of_field(path.iter().flatten().last().map_or("", |name| name));
-        let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
-        for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
-            let mut sampled = SampleSink { records: alloc::vec::Vec::new(), count: usize::MAX };
-            match window {
-                Some(window) => ahead.feed(window, &mut sampled),
-                None => ahead.finish(&mut sampled),
+        let path = self.mapping.paths()[EnvelopeRole::Time as usize].iter().flatten();
+        let mut seen = SeenTimes::of_field(path.last().map_or("", String::as_str));
+        let mut is_first = true;
+        for window in windows(next, is_end) {
+            let mut sampled = SampleSink::new(usize::MAX);
+            ahead.read_window(window, &mut sampled);
+            self.table.take_header_of(&ahead.table);
+            if matches!(ahead.stage, DetectionStage::NoEvents) {
+                return self.mapping.times.close();
             }
-            if self.table.take_header_of(&ahead.table) {
-                return self.look_ahead(next, is_end);
-            }
-            if sampled.records.is_empty() {
-                continue;
-            }
+            let Some(first) = sampled.records.first() else { continue };
             if is_table {
                 self.table.columns.decide(&sampled.records, ahead.table.has_semicolons());
             }
-            let time_of = |record| {
-                path.as_ref()?.iter().try_fold(record, |json: Json<'_>, name| json.get(name))
-            };
-            let records = sampled.records.iter().map(|record| Json::from_checked(record));
-            records.filter_map(time_of).for_each(|time| seen.add(time));
-            if !(expects_times && seen.is_empty()) {
+            let is_alone = core::mem::take(&mut is_first) && self.decides_alone(first);
+            let records = sampled.records.iter().take(if is_alone { 1 } else { usize::MAX });
+            records.filter_map(|record| self.time_of(record)).for_each(|time| seen.add(time));
+            if is_alone || !(expects_times && seen.is_empty()) {
                 self.mapping.times.decide(&seen, is_table);
             }
             if self.mapping.times.is_decided() {

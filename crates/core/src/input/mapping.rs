@@ -465,10 +465,7 @@ impl CompiledMapping {
                 } else if let Some([_, rest @ ..]) = self.paths[role].as_deref() {
                     found[role] = match rest {
                         [] => Some(value),
-                        rest => rest
-                            .iter()
-                            .try_fold(value.json, |value, name| value.get(name))
-                            .map(ScannedValue::from),
+                        rest => value.json.at(rest).map(ScannedValue::from),
                     };
                 }
             }
@@ -509,6 +506,12 @@ impl CompiledMapping {
 
     pub(super) fn is_cloud_events(&self) -> bool {
         matches!(&self.paths[EnvelopeRole::Data as usize], Some(path) if *path == ["data"])
+    }
+
+    /// Returns true if a time is mapped, other than the optional one of CloudEvents.
+    pub(super) fn expects_times(&self) -> bool {
+        let time = self.paths[EnvelopeRole::Time as usize].as_ref();
+        time.is_some_and(|path| *path != ["time"] || !self.is_cloud_events())
     }
 
     /// Returns a field as text: a string, or a number or boolean as it is written.

@@ -34,8 +34,11 @@ pub enum NoticeKind {
         /// The id that it got instead.
         given: String,
     },
-    /// Records that are not UTF-8. They were read as Windows-1252.
-    Windows1252,
+    /// The records are the elements of a list within each object, whose other members are left out.
+    Wrapped {
+        /// The path of the list.
+        list: String,
+    },
     /// Text before the JSON of a line. It was left out.
     TextBefore {
         /// The beginning of the first such text.
@@ -57,10 +60,12 @@ pub enum NoticeKind {
         /// The column that it is in.
         column: String,
     },
-    /// Columns of a CSV file with the same name. Only the last one is read.
+    /// Columns of a CSV file with the same name. The first keeps it, and the others get a number.
     SameColumn {
         /// The name.
         column: String,
+        /// The name of the second one.
+        given: String,
     },
     /// The header of a CSV file is not in the first line. The text above it was taken for a title.
     Title,
@@ -138,9 +143,8 @@ impl fmt::Display for Notice {
                 "{count} {events} with the same id as another one but not the same content, such as \
                  `{id}`: each is an event of its own, with an id such as `{given}`"
             ),
-            NoticeKind::Windows1252 => {
-                let records = if *count == 1 { "record that is" } else { "records that are" };
-                write!(f, "{count} {records} not UTF-8, read as Windows-1252")
+            NoticeKind::Wrapped { list } => {
+                write!(f, "the records are the elements of `{list}`; what stands beside it is left out")
             }
             NoticeKind::TextBefore { text } => {
                 let lines = if *count == 1 { "line" } else { "lines" };
@@ -163,8 +167,8 @@ impl fmt::Display for Notice {
                 "`{value}` in `{column}` is read as a number, and equals an earlier one with other zeros at its \
                  end; if these are codes, name the column `{column}_code`"
             ),
-            NoticeKind::SameColumn { column } => {
-                write!(f, "more than one column is called `{column}`, of which the last one is read")
+            NoticeKind::SameColumn { column, given } => {
+                write!(f, "more than one column is called `{column}`: the second one is read as `{given}`")
             }
             NoticeKind::UnclearYear { is_first: false } => f.write_str(
                 "the dates are read with the year last; if it is first, set the time format `year-first`",
@@ -177,7 +181,7 @@ impl fmt::Display for Notice {
                 f,
                 "{count} {events} read with a default for an empty field, such as the {role} in `{field}`"
             ),
-            NoticeKind::Title => f.write_str("the header is here; what stands above it is a title"),
+            NoticeKind::Title => f.write_str("the header is here; what stands above it is left out"),
             NoticeKind::NoRows => f.write_str("there is a header and no row below it"),
             NoticeKind::NoField { field, role, closest } => {
                 write!(f, "no record has `{field}`, which is to be the event's {role}")?;

@@ -26,11 +26,28 @@ pub enum RefuseReason {
     #[error("not JSON: {0}")]
     Json(#[from] JsonError),
     /// The record is not UTF-8.
-    #[error("not UTF-8 at byte {offset}")]
+    #[error(
+        "not UTF-8 at byte {offset}: if Excel saved the file, pass `--encoding windows-1252`, in npm \
+         with `encoding`"
+    )]
     Utf8 {
         /// Bytes from the start of the record.
         offset: usize,
     },
+    /// The input begins with zero bytes, as UTF-16 does. Nothing is read from it.
+    #[error(
+        "not UTF-8: if the file is text, pass `--encoding utf-16le` or `utf-16be`, in npm with `encoding`"
+    )]
+    Utf16,
+    /// The first line of a table has values instead of names. Nothing is read from it.
+    #[error(
+        "this is a table without a header: put a line with the names of its columns above it, or a \
+         letter into names that are numbers"
+    )]
+    NoHeader,
+    /// A row of a table has only numbers and a word such as `Total`, and would count the others twice.
+    #[error("this row is a total of other rows: delete it")]
+    Total,
     /// The record is JSON, but not an object.
     #[error("expected a JSON object, found {found}")]
     NoObject {
@@ -102,6 +119,16 @@ pub enum RefuseReason {
         /// The problem.
         problem: TimeProblem,
     },
+    /// The time would lie where no event does, so it is probably counted in another way.
+    #[error("`{field}`: the time `{found}` {form}")]
+    UnlikelyTime {
+        /// The field.
+        field: String,
+        /// The time as it is written.
+        found: String,
+        /// What it looks like.
+        form: UnlikelyForm,
+    },
     /// A CSV line with more or fewer fields than the header.
     #[error("expected {expected} fields as in the header, found {found}")]
     FieldCount {
@@ -125,6 +152,31 @@ pub enum RefuseReason {
     #[error("{0}")]
     Append(AppendError),
 }
+
+/// The likely form of a time that is not read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum UnlikelyForm {
+    /// Tenths of microseconds since the year 1.
+    #[error("looks like ticks of .NET, which count from the year 1{CONVERT}")]
+    Ticks,
+    /// Tenths of microseconds since 1601.
+    #[error("looks like a file time of Windows, which counts from 1601{CONVERT}")]
+    FileTime,
+    /// Microseconds since 1601.
+    #[error("looks like a time of Chrome, which counts from 1601{CONVERT}")]
+    Chrome,
+    /// A year of the Buddhist era.
+    #[error("looks like a Thai date, whose year is 543 ahead: convert it")]
+    Thai,
+    /// Any other time after 2200.
+    #[error(
+        "is after 2200: if that is meant, name its format with `--time-format`, in npm with `timeFormat`"
+    )]
+    FarFuture,
+}
+
+const CONVERT: &str = ": convert it first, since `--time-format` counts numbers from 1970";
 
 /// Returns the beginning of a refused record as text.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {

@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::batch::table_in;
+use super::shape::{InputShape, rows_in};
 use super::{Format, InputPlace, InputSink, Mapping, NoticeKind, Reader, RefuseReason};
 use crate::Limits;
 use crate::encoding::json::Json;
@@ -22,26 +22,36 @@ use crate::log::{ParsedRecord, RecordEnd};
 /// assert_eq!(mapping.time.as_deref(), Some("at"));
 /// ```
 pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
-    let mut records = SampleSink { records: Vec::new(), count };
-    if let Ok(mut reader) = Reader::new(format, &Mapping::default(), "", Limits::default()) {
-        reader.look_ahead(bytes, true);
-        reader.feed(bytes, &mut records);
-        // The last record may end without a line feed. If it is cut in two, it is refused.
-        reader.finish(&mut records);
-    }
-    if let [only] = &records.records[..]
-        && 1 < count
-        && let Some(rows) = table_in(Json::from_checked(only))
+    let Ok(mut reader) = Reader::new(format, &Mapping::default(), "", Limits::default()) else {
+        return Vec::new();
+    };
+    let mut sink = SampleSink::new(count);
+    reader.look_ahead(bytes, true);
+    reader.feed(bytes, &mut sink);
+    // The last record may end without a line feed. If it is cut in two, it is refused.
+    reader.finish(&mut sink);
+    if let [only] = &sink.records[..]
+        && reader.records == 1
+        && reader.shape == InputShape::Records
+        && format == Format::Ndjson
+        && let Some(rows) = rows_in(Json::from_checked(only))
     {
         return rows.elements().take(count).map(|row| row.text().into()).collect();
     }
-    records.records
+    sink.records
 }
 
 /// Collects the texts of the first records.
 pub(super) struct SampleSink {
     pub(super) records: Vec<String>,
-    pub(super) count: usize,
+    count: usize,
+    pub(super) has_refusals: bool,
+}
+
+impl SampleSink {
+    pub(super) const fn new(count: usize) -> Self {
+        Self { records: Vec::new(), count, has_refusals: false }
+    }
 }
 
 impl InputSink for SampleSink {
@@ -62,7 +72,9 @@ impl InputSink for SampleSink {
         }
     }
 
-    fn refuse(&mut self, _: InputPlace, _: RefuseReason, _: &[u8]) {}
+    fn refuse(&mut self, _: InputPlace, _: RefuseReason, _: &[u8]) {
+        self.has_refusals = true;
+    }
 
     fn remark(&mut self, _: InputPlace, _: NoticeKind) {}
 }

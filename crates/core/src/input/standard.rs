@@ -1,8 +1,6 @@
 //! Completes a mapping that names only some fields, from the first record of the input.
 
-use alloc::vec::Vec;
-
-use super::{DetectionStage, Mapping, Reader, SampleSink};
+use super::{DetectionStage, Mapping, Reader};
 use crate::encoding::json::Json;
 
 /// The number of bytes of refused records after which the first record is no longer looked for.
@@ -25,24 +23,16 @@ impl Reader {
 
     fn ends_record_in(&self, next: &[u8]) -> bool {
         let DetectionStage::Reading(form) = &self.stage else { return true };
-        self.framer.ends_record_in(&form.clone().text(next))
+        self.framer.ends_record_in(&form.text(next))
     }
 
     #[inline(never)]
-    fn complete(&mut self, next: &[u8], is_end: bool) {
-        let mut first = SampleSink { records: Vec::new(), count: 1 };
+    pub(super) fn complete(&mut self, next: &[u8], is_end: bool) {
         let mut ahead = self.clone();
         if let Ok(mapping) = Mapping::default().compile() {
             ahead.mapping = mapping;
         }
-        for window in next.chunks(MAX_SEARCHED_BYTES) {
-            if first.records.is_empty() {
-                ahead.feed(window, &mut first);
-            }
-        }
-        if is_end {
-            ahead.finish(&mut first);
-        }
+        let first = ahead.read_first(next, is_end);
         if let Some(first) = first.records.first() {
             self.mapping.complete(Some(Json::from_checked(first)));
         } else if self.bytes() > MAX_SEARCHED_BYTES as u64 {

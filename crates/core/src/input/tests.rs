@@ -1,6 +1,8 @@
+mod chunks;
 mod forms;
 mod identity;
 mod logs;
+mod shapes;
 mod tables;
 
 use alloc::format;
@@ -20,12 +22,7 @@ fn read_in(
     input: &[u8],
     limits: Limits,
 ) -> Vec<String> {
-    let mut engine = Engine::new(limits);
-    let mut reader = Reader::new(format, mapping, "/file", limits).unwrap();
-    for chunk in input.chunks(size) {
-        engine.read(&mut reader, chunk);
-    }
-    engine.finish(&mut reader);
+    let engine = chunks::read_settled(Some(format), mapping, input, &[size], limits);
     let events = engine.log().after(Position::START).map(|event| {
         format!(
             "{} {} {} {} {}",
@@ -106,7 +103,7 @@ fn a_bad_record_is_refused_and_the_others_are_read() {
             "`time`: expected a time such as 2026-11-22T10:00:00Z, found `yesterday`",
             "`specversion`: expected \"1.0\", found \"0.3\"",
             "not JSON: nested deeper than 128 at byte 171",
-            "not UTF-8 at byte 7",
+            "not UTF-8 at byte 7: if Excel saved the file, pass `--encoding windows-1252`, in npm with `encoding`",
             "not JSON: expected a value, found the end at byte 8",
         ]
     );

@@ -2,18 +2,24 @@
 
 use alloc::string::String;
 use core::cmp::Ordering;
+use core::ops::Range;
 
 use super::csv_columns::is_missing;
 use super::suggest_mapping::words;
-use super::{NoticeKind, RefuseReason};
+use super::{NoticeKind, RefuseReason, UnlikelyForm};
 use crate::encoding::json::Json;
 use crate::value::time::{
-    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, loose, number_in, parse, whole,
+    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, has_other_epoch, is_far_future, loose,
+    number_in, parse, whole,
 };
 use crate::{Decimal, TimeFormat, TimeProblem, Timestamp, TimestampError};
 
+/// The years 2500 to 2699, which are 1957 to 2156 if they are Thai.
+const THAI_YEARS_MS: Range<i64> = 16_725_225_600_000..23_036_572_800_000;
+
 /// How the times of an input are written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct TimeDetector {
     pub(super) format: TimeFormat,
     /// The format was given, not detected.
@@ -21,6 +27,8 @@ pub(super) struct TimeDetector {
     is_decided: bool,
     /// All dates could have their year at either end.
     is_year_guessed: bool,
+    /// Times in the far future are refused. CloudEvents have a standard, which allows them.
+    pub(super) doubts_future: bool,
     /// The order of the file before this one.
     pub(super) earlier_order: Option<DateOrder>,
 }
@@ -34,6 +42,15 @@ impl TimeDetector {
     /// Returns true if later records cannot change the format.
     pub(super) const fn is_decided(self) -> bool {
         self.is_decided
+    }
+
+    pub(super) const fn is_given(self) -> bool {
+        self.is_given
+    }
+
+    /// Ends the detection with the format as it is.
+    pub(super) const fn close(&mut self) {
+        self.is_decided = true;
     }
 
     /// Returns the notice for a format that the times do not prove.
@@ -84,33 +101,41 @@ impl TimeDetector {
             None => value.text().parse::<Decimal>().ok(),
         };
         let is_other = |number: Decimal| !self.is_given && !self.format.suits(whole(number));
+        let found = || text.as_deref().unwrap_or(value.text()).chars().take(100).collect();
         let result = match (&text, number) {
             (_, Some(number)) if is_other(number) => Err(TimeProblem::OtherUnit),
-            (_, Some(number)) if !self.is_given && has_other_epoch(whole(number)) => {
-                Err(TimeProblem::OtherEpoch)
-            }
             (Some(text), _) if has_ambiguous_zone(text) => {
                 let expected =
                     "a time with an offset, since CST is ambiguous between China and Chicago";
-                return Err(RefuseReason::Field {
-                    field: field(),
-                    expected,
-                    found: text.chars().take(100).collect(),
-                });
+                return Err(RefuseReason::Field { field: field(), expected, found: found() });
             }
             (Some(text), _) => self.format.read(text.as_bytes()),
             (None, Some(number)) => self.format.read_number(number).ok_or(TimeProblem::NoTime),
             (None, None) => Err(TimeProblem::NoTime),
         };
-        result.map_err(|problem| {
-            let found: String = text.as_deref().unwrap_or(value.text()).chars().take(100).collect();
-            match problem {
-                TimeProblem::NoTime => {
-                    RefuseReason::Time { field: field(), error: TimestampError { found } }
-                }
-                problem => RefuseReason::UnclearTime { field: field(), found, problem },
+        let epoch = number.and_then(|number| other_epoch(whole(number))).filter(|_| !self.is_given);
+        let form = epoch.or_else(|| self.far_form(result.ok()?));
+        match (result, form) {
+            (_, Some(form)) => {
+                Err(RefuseReason::UnlikelyTime { field: field(), found: found(), form })
             }
-        })
+            (Ok(time), None) => Ok(time),
+            (Err(TimeProblem::NoTime), None) => {
+                Err(RefuseReason::Time { field: field(), error: TimestampError { found: found() } })
+            }
+            (Err(problem), None) => {
+                Err(RefuseReason::UnclearTime { field: field(), found: found(), problem })
+            }
+        }
+    }
+
+    fn far_form(self, time: Timestamp) -> Option<UnlikelyForm> {
+        match time.millis() {
+            _ if !self.doubts_future => None,
+            // Its format may have been given only for the order of day and month.
+            millis if THAI_YEARS_MS.contains(&millis) => Some(UnlikelyForm::Thai),
+            _ => (!self.is_given && is_far_future(time)).then_some(UnlikelyForm::FarFuture),
+        }
     }
 }
 
@@ -137,13 +162,26 @@ impl Timestamp {
     }
 }
 
-/// Returns true for nanoseconds before 2001, as ticks since the year 1 or 1601 would be, and for the
-/// microseconds since 1601 that Chrome writes.
-fn has_other_epoch(number: i64) -> bool {
-    (11_644_473_600_000_000..978_307_200_000_000_000).contains(&number)
+const fn other_epoch(number: i64) -> Option<UnlikelyForm> {
+    match number {
+        _ if !has_other_epoch(number) => None,
+        ..116_444_736_000_000_000 => Some(UnlikelyForm::Chrome),
+        116_444_736_000_000_000..500_000_000_000_000_000 => Some(UnlikelyForm::FileTime),
+        _ => Some(UnlikelyForm::Ticks),
+    }
 }
 
-/// Returns true if a time has `CST` in another form than that of RFC 2822, which defines it as Chicago's.
+/// Returns true if a time shows its format by itself.
+pub(super) fn is_evident(value: Json<'_>) -> bool {
+    let mut seen = SeenTimes::default();
+    seen.add(value);
+    let is_sized = seen.numbers.units.contains(&1) && seen.numbers.dates == 0;
+    let is_moment =
+        |text: &str| matches!(parse::read(text.as_bytes()), Some(WrittenTime::Moment(_)));
+    is_sized || seen.either == 0 && value.as_str().is_some_and(|text| is_moment(&text))
+}
+
+/// Returns true if a time has `CST` without an offset, in another form than that of RFC 2822, which defines it as Chicago's.
 fn has_ambiguous_zone(text: &str) -> bool {
     if memchr::memchr(b'C', text.as_bytes()).is_none() {
         return false;
@@ -152,7 +190,12 @@ fn has_ambiguous_zone(text: &str) -> bool {
     let is_of_mail = words.next() == Some("CST")
         && words.nth(2).is_some_and(|month| month.starts_with(char::is_alphabetic))
         && words.next().is_some_and(|day| day.starts_with(|it: char| it.is_ascii_digit()));
-    !is_of_mail && text.contains("CST")
+    let has_offset = |before: &str| {
+        let digits = before.trim_end_matches([' ', '(']);
+        let sign = digits.trim_end_matches(|it: char| it.is_ascii_digit() || it == ':');
+        sign.ends_with(['+', '-']) && sign.contains(':')
+    };
+    !is_of_mail && text.split_once("CST").is_some_and(|(before, _)| !has_offset(before))
 }
 
 /// Returns true if a value stands for a missing time.
@@ -163,7 +206,10 @@ pub(super) fn is_none(value: Json<'_>) -> bool {
 /// Returns true if a value may be a time, even if it is not clear which one.
 pub(super) fn is_time(value: Json<'_>) -> bool {
     let read = TimeDetector::of_single(value).read(value, String::new);
-    matches!(read, Ok(_) | Err(RefuseReason::UnclearTime { .. }))
+    matches!(
+        read,
+        Ok(_) | Err(RefuseReason::UnclearTime { .. } | RefuseReason::UnlikelyTime { .. })
+    )
 }
 
 /// Returns true if a text is a time only with unusual separators, so that it may be a code as well.
@@ -347,9 +393,12 @@ impl SeenNumbers {
         for (count, _) in self.units.iter_mut().zip(UNITS).filter(|(_, of)| unit == Some(*of)) {
             *count += 1;
         }
-        // From 1900 to 2100.
-        let is_ours =
-            |date: Timestamp| (-2_208_988_800_000..4_102_444_800_000).contains(&date.millis());
+        // From 1900 to 2100, also as Thai years, so that these are refused as such.
+        let is_ours = |date: Timestamp| {
+            [-2_208_988_800_000..4_102_444_800_000, THAI_YEARS_MS]
+                .iter()
+                .any(|it| it.contains(&date.millis()))
+        };
         self.dates += usize::from(number.to_i64().and_then(digits).is_some_and(is_ours));
         self.dates += usize::from(self.accepts_years && is_year(number));
         self.days += usize::from((32_874..54_789).contains(&whole(number)));

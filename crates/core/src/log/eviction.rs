@@ -199,7 +199,7 @@ impl Log {
 
 /// Returns the range of the value at a path in a valid record. It is empty if there is no such value.
 pub(super) fn range_at(record: &str, path: &[String]) -> Range<usize> {
-    let value = path.iter().try_fold(Json::from_checked(record), |json, name| json.get(name));
+    let value = Json::from_checked(record).at(path);
     value.map_or(0..0, |value| {
         let start = value.text().as_ptr().addr() - record.as_ptr().addr();
         start..start + value.text().len()

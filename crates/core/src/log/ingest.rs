@@ -19,6 +19,7 @@ use super::{
 };
 use crate::collections::hash_index::TOUCHED_TOGETHER;
 use crate::encoding::json::may_hold_json;
+use crate::value::time::{has_other_epoch, is_far_future};
 use crate::{Epoch, Timestamp};
 
 /// Where the next records come from, and how they end.
@@ -245,7 +246,7 @@ fn checked_envelope(event: BlockEvent<'_>, automaton: &FieldAutomaton) -> Option
     let time = match given(EnvelopeRole::Time) {
         None => None,
         Some(FieldValue::Moment(time)) => Some(time),
-        Some(FieldValue::Integer(number)) if times.suits(number) => {
+        Some(FieldValue::Integer(number)) if times.suits(number) && !has_other_epoch(number) => {
             Some(times.read_integer(number)?)
         }
         Some(text @ (FieldValue::Text(_) | FieldValue::Json([b'"', ..]))) => {
@@ -257,6 +258,10 @@ fn checked_envelope(event: BlockEvent<'_>, automaton: &FieldAutomaton) -> Option
         }
         Some(_) => return None,
     };
+    // The reader judges these.
+    if time.is_some_and(is_far_future) {
+        return None;
+    }
     let sequence = match given(EnvelopeRole::Sequence) {
         None => None,
         Some(FieldValue::Integer(number)) => number.try_into().ok(),

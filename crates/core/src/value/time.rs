@@ -13,7 +13,9 @@ use alloc::string::{String, ToString as _};
 use core::fmt;
 
 pub use date::{Date, DateError};
-pub(crate) use format::{DateOrder, TimeUnit, digits, number_in, whole};
+pub(crate) use format::{
+    DateOrder, TimeUnit, digits, has_other_epoch, is_far_future, number_in, whole,
+};
 pub use format::{TimeFormat, TimeFormatError, TimeProblem};
 pub(crate) use minute_cache::MinuteCache;
 pub(crate) use parse::{DateNumbers, WrittenTime};

@@ -98,6 +98,10 @@ impl Problem {
             RefuseReason::UnclearTime { field, found, problem } => {
                 format!("`{field}`: the time `{found}` {problem}: write it as 2026-01-31T12:00:00Z")
             }
+            RefuseReason::UnlikelyTime { field, found, .. } => format!(
+                "`{field}`: the time `{found}` may count from another year than 1970: write it as \
+                 2026-01-31T12:00:00Z"
+            ),
             _ => reason.to_string(),
         };
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", detail).with("event", number)

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use everview_core::{DefineError, Definitions, Digest, Position, text_of};
+use everview_core::{DefineError, Definitions, Digest, Position};
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{DefinitionsVersion, HiddenPart};
 use everview_sync::definitions::slices::is_about_rights;
@@ -18,6 +18,7 @@ use super::{Node, Publication};
 use crate::cluster::Cluster;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
 use crate::platform::logging;
+use crate::platform::text::{stored_text, written_text};
 use crate::rules::RulesError;
 use crate::views::NodeStopped;
 use crate::writer::{ClusterJob, WriteError};
@@ -109,11 +110,11 @@ impl DefinitionsText {
         let (text, name, are_proposed) = if let Some((path, text)) = file {
             (text.into(), path.display().to_string(), false)
         } else if chosen.exists() {
-            (read(&chosen, keys)?, chosen.display().to_string(), false)
+            (read(&chosen, keys, stored_text)?, chosen.display().to_string(), false)
         } else if let Some(text) = first {
             (text, "the first definitions".into(), false)
         } else if proposed.exists() {
-            (read(&proposed, keys)?, proposed.display().to_string(), true)
+            (read(&proposed, keys, stored_text)?, proposed.display().to_string(), true)
         } else {
             (ANY_STREAM.into(), "the first definitions".into(), true)
         };
@@ -128,7 +129,7 @@ impl DefinitionsText {
         path: &Path,
         keys: Option<&LogKeys>,
     ) -> Result<String, DefinitionsFileError> {
-        read(path, keys)
+        read(path, keys, written_text)
     }
 
     /// Returns the text as it was sent.
@@ -210,11 +211,13 @@ pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), Definit
 }
 
 /// Reads definitions that a node has encrypted, or that somebody wrote.
-fn read(path: &Path, keys: Option<&LogKeys>) -> Result<String, DefinitionsFileError> {
-    let text = |bytes: Vec<u8>| {
-        let opened = keys.and_then(|keys| keys.open_whole(0, &bytes));
-        text_of(&opened.unwrap_or(bytes)).ok_or_else(|| io::Error::other("it is not text"))
-    };
+fn read(
+    path: &Path,
+    keys: Option<&LogKeys>,
+    decode: fn(&[u8]) -> io::Result<String>,
+) -> Result<String, DefinitionsFileError> {
+    let text =
+        |bytes: Vec<u8>| decode(&keys.and_then(|it| it.open_whole(0, &bytes)).unwrap_or(bytes));
     fs::read(path).and_then(text).map_err(|error| DefinitionsFileError::Unreadable {
         file: path.display().to_string(),
         error,

@@ -102,4 +102,29 @@ pub struct ChosenMapping {
     pub mapping: Mapping,
     /// The format of unclear times, such as `day-first`.
     pub times: Option<String>,
+    /// The label of the encoding that was chosen for files that are not UTF-8. The worker sets it.
+    #[serde(default)]
+    pub encoding: Option<String>,
+}
+
+/// A question to the user about a file that is not UTF-8.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncodingQuestion {
+    /// The file's name.
+    pub name: String,
+    /// Its first line that is not UTF-8, from 1.
+    pub line: u64,
+    /// The encodings that allow that line.
+    pub choices: Vec<EncodingChoice>,
+}
+
+/// An encoding that a file may have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncodingChoice {
+    /// Its label, such as `windows-1250`.
+    pub label: String,
+    /// A few words about it.
+    pub hint: String,
+    /// A part of the line in this encoding.
+    pub preview: String,
 }

@@ -1,16 +1,23 @@
-//! Reads event files and standard input in chunks, and unpacks gzip.
+//! Reads event files and standard input in chunks of UTF-8, unpacked and decoded.
+
+mod decoding;
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::path::Path;
 
-use everview_core::text_of;
+use encoding_rs::{Encoding, UTF_8};
 use flate2::read::MultiGzDecoder;
+
+use decoding::Decoded;
 
 /// The size of a chunk in bytes. It limits the memory for a file of any size.
 const CHUNK: usize = 1 << 16;
 
 const GZIP: [u8; 2] = [0x1f, 0x8b];
+
+/// The length of the longest byte order mark.
+const MARK_BYTES: usize = 3;
 
 /// An input that could not be read to its end.
 #[derive(Debug, thiserror::Error)]
@@ -60,16 +67,31 @@ impl InputFile {
         Ok(Self { name, bytes, chunk: vec![0; CHUNK] })
     }
 
+    /// Decodes the file by its byte order mark, or else with an encoding. UTF-8 passes as it is, so that
+    /// a damaged byte costs only its record.
+    pub(crate) fn decode(&mut self, given: Option<&'static Encoding>) -> Result<(), InputError> {
+        let start = self.read_up_to(MARK_BYTES)?;
+        let encoding = Encoding::for_bom(&start).map(|(marked, _)| marked).or(given);
+        let whole =
+            Cursor::new(start).chain(std::mem::replace(&mut self.bytes, Box::new(io::empty())));
+        self.bytes = match encoding.filter(|encoding| *encoding != UTF_8) {
+            Some(encoding) => Box::new(Decoded::new(whole, encoding)),
+            None => Box::new(whole),
+        };
+        Ok(())
+    }
+
     /// Returns the name of the file, for messages.
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Makes the first bytes of the file about four times as many. Returns false at its end.
+    /// Makes the first bytes of the file four times as many, and at least a chunk. Returns true if it has no more.
     pub(crate) fn extend_start(&mut self, start: &mut Vec<u8>) -> Result<bool, InputError> {
-        let more = (3 * start.len()).max(CHUNK) as u64;
-        let read = self.bytes.by_ref().take(more).read_to_end(start);
-        read.map(|count| 0 < count).map_err(|error| InputError { name: self.name.clone(), error })
+        let more = (3 * start.len()).max(CHUNK);
+        let read = self.bytes.by_ref().take(more as u64).read_to_end(start);
+        read.map(|count| count < more)
+            .map_err(|error| InputError { name: self.name.clone(), error })
     }
 
     /// Returns so many of the next bytes, or fewer at the end.
@@ -95,11 +117,12 @@ impl InputFile {
 }
 
 /// Reads a small file as text, or standard input if the path is `-`.
-pub(crate) fn read_text(path: &Path) -> Result<String, InputError> {
-    let is_none = || io::Error::other("it is not text in UTF-8, UTF-16 or Windows-1252");
+pub(crate) fn read_text(
+    path: &Path,
+    decode: fn(&[u8]) -> io::Result<String>,
+) -> Result<String, InputError> {
     let mut input = InputFile::open(path)?;
     let mut bytes = Vec::new();
-    let text =
-        input.bytes.read_to_end(&mut bytes).and_then(|_| text_of(&bytes).ok_or_else(is_none));
+    let text = input.bytes.read_to_end(&mut bytes).and_then(|_| decode(&bytes));
     text.map_err(|error| InputError { name: input.name, error })
 }

@@ -10,15 +10,17 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::sync_channel;
 use std::{panic, thread};
 
+use encoding_rs::Encoding;
 use everview_core::{
     AppendError, DecimalMark, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format,
     IngestStage, Limits, Mapping, MappingError, Position, ReadError as QueryError, Reader,
-    RefuseReason, SqlProblem, StoredError, TimeFormat, Timestamp,
+    RefuseReason, SqlProblem, StoredError, TimeFormat, Timestamp, sample,
 };
 use everview_node::log::metadata::{CompactionRecord, TimeBeforeCut};
 use everview_node::log::program::RustProgram;
 use everview_node::log::{CHOSEN, SourceLog, SqliteLog};
 use everview_node::platform::logging::eprint_line;
+use everview_node::platform::text::{stored_text, written_text};
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
 use everview_sync::definitions::{self, DefinitionsError};
 
@@ -112,6 +114,10 @@ pub(crate) struct FileOptions {
     /// The decimal mark of numbers that are ambiguous in a CSV file, such as 1.500
     #[arg(long, value_name = "MARK", value_parser = ["point", "comma"])]
     decimal_mark: Option<String>,
+
+    /// The encoding of files that are not UTF-8 and have no byte order mark: windows-1252, windows-1250, and others
+    #[arg(long, value_name = "LABEL", value_parser = encoding_of)]
+    encoding: Option<&'static Encoding>,
 
     /// Sort the events by time, for files that are newest first or unsorted
     #[arg(long)]
@@ -299,7 +305,8 @@ impl ReplaySources {
                 {
                     return Err(ReplayError::StandardInputTwice);
                 }
-                (input::read_text(&path)?, path.display().to_string())
+                let decode = if self.views.is_some() { written_text } else { stored_text };
+                (input::read_text(&path, decode)?, path.display().to_string())
             }
             Err(error) => {
                 (self.program()?.and_then(|it| it.first_definitions).ok_or(error)?, FIRST.into())
@@ -499,6 +506,11 @@ fn read_events(
     hand_on(&name, log)
 }
 
+fn encoding_of(label: &str) -> Result<&'static Encoding, &'static str> {
+    Encoding::for_label_no_replacement(label.as_bytes())
+        .ok_or("expected a label of the Encoding Standard, such as windows-1252")
+}
+
 impl FileOptions {
     /// Returns the reader for a file, and a first chunk that is long enough to show how the file is read.
     pub(super) fn begin(
@@ -507,11 +519,19 @@ impl FileOptions {
         earlier: Option<&Reader>,
         limits: Limits,
     ) -> Result<(Reader, Vec<u8>), ReplayError> {
-        let mut start = input.next_chunk()?.to_vec();
+        input.decode(self.encoding)?;
+        let mut start = Vec::new();
         loop {
-            let reader = self.reader(input.name(), &start, limits)?;
-            if !reader.needs_longer_start(&start) || !input.extend_start(&mut start)? {
-                return Ok((reader.after_file(earlier), start));
+            let is_whole = input.extend_start(&mut start)?;
+            let mut reader = self.reader(input.name(), &start, limits)?.after_file(earlier);
+            // A mapping is proposed from a whole record, which may be a long wrapper.
+            let may_have_record =
+                !is_whole && !self.is_mapped() && start.len() <= limits.record_bytes;
+            if may_have_record && sample(Format::detect(&start), &start, 1).is_empty() {
+                continue;
+            }
+            if reader.settle(&start, is_whole) {
+                return Ok((reader, start));
             }
         }
     }

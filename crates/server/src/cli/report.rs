@@ -125,12 +125,7 @@ impl ReplayReport {
 
 /// Returns true if the events lack something that their file has, or that the other files have.
 const fn is_loss(notice: &Notice) -> bool {
-    matches!(
-        notice.remark,
-        NoticeKind::NoField { .. }
-            | NoticeKind::SameColumn { .. }
-            | NoticeKind::TrailingZeros { .. }
-    )
+    matches!(notice.remark, NoticeKind::NoField { .. } | NoticeKind::TrailingZeros { .. })
 }
 
 /// Returns true if a view reads a field that no event has, while events have one of a similar name.

@@ -50,6 +50,7 @@ const QUICK_FILES: &[&str] = &[
     "cell-types/rules",
     "options",
     "owned",
+    "files",
     "forms",
     "loads",
     "devtools/link",

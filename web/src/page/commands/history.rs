@@ -14,12 +14,14 @@ pub(crate) fn History() -> impl IntoView {
     let store = expect_context::<Store>();
     // The server answers with its own positions, which differ from those of a slice.
     let whose = Memo::new(move |_| if store.is_slice() { " of the whole log" } else { "" });
-    let rows = move || store.sent.get().into_iter().map(|it| row(it, whose.get())).collect_view();
+    let rows = move || {
+        store.sending().sent.get().into_iter().map(|it| row(it, whose.get())).collect_view()
+    };
     view! {
         <section aria-label="History">
             <h2>"Sent from this page"</h2>
             <When
-                is_true=move || store.sent.with(|sent| !sent.is_empty())
+                is_true=move || store.sending().sent.with(|sent| !sent.is_empty())
                 otherwise=|| view! { <p class="empty">"Nothing yet."</p> }
             >
                 <div class="table-scroll" tabindex="0" role="region" aria-label="Commands sent">

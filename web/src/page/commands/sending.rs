@@ -20,17 +20,17 @@ pub(super) fn Sending(
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     let guard = PressGuard::default();
-    let state = FormState::new(store.draft, offered, guard);
+    let state = FormState::new(store.sending().draft, offered, guard);
     let command = Memo::new(move |_| state.filled()?.ok());
     let key = Signal::derive(move || {
-        store.sending_key.with(|key| key.of(command.get().as_ref()).to_owned())
+        store.sending().key.with(|key| key.of(command.get().as_ref()).to_owned())
     });
     let action = Signal::derive(move || {
-        let is_retry = store.sending_key.with(|key| key.is_retry(command.get().as_ref()));
+        let is_retry = store.sending().key.with(|key| key.is_retry(command.get().as_ref()));
         format!("Send {}{}", state.command_type(), if is_retry { " again" } else { "" })
     });
     let refused = Signal::derive(move || {
-        let last = store.sent.with(|sent| sent.first().cloned())?;
+        let last = store.sending().sent.with(|sent| sent.first().cloned())?;
         match last.outcome?.result {
             CommandResult::Invalid { field, reason }
                 if last.command.command_type == state.command_type() =>
@@ -42,7 +42,7 @@ pub(super) fn Sending(
     });
     let set_key = move |key: String| {
         guard.lift();
-        store.sending_key.set(SendingKey::new(key));
+        store.sending().key.set(SendingKey::new(key));
     };
     let key_field = view! {
         <div class="command-key">

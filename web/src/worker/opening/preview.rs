@@ -21,7 +21,8 @@ impl FileOpener {
         mapping: &Mapping,
         times: Option<TimeFormat>,
     ) -> Result<EventPage, String> {
-        let reader = self.reader(mapping, times).map_err(|error| error.to_string())?;
+        let mut reader = self.reader(mapping, times).map_err(|error| error.to_string())?;
+        reader.settle(&self.start, self.is_whole);
         let glance = self.glance(reader);
         if let Some(time) = unclear_time(&glance) {
             return Err(format!(

@@ -102,7 +102,7 @@ fn value(record: &str, path: &[String]) -> String {
     shortened(&text.unwrap_or_default())
 }
 
-fn shortened(text: &str) -> String {
+pub(super) fn shortened(text: &str) -> String {
     match text.char_indices().nth(MAX_TEXT_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.into(),

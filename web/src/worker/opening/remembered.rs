@@ -29,6 +29,7 @@ impl FileOpener {
 
     /// Gives the file a workspace, before it is read.
     pub(in crate::worker) fn use_workspace(&mut self, workspace: Workspace) {
+        self.decoding.chosen = workspace.mappings.last().and_then(|it| it.encoding.clone());
         self.workspace = Some(workspace);
     }
 
@@ -36,8 +37,9 @@ impl FileOpener {
         self.workspace.is_some()
     }
 
-    /// Lets the user confirm the mapping, even if the workspace has one that fits.
-    pub(in crate::worker) const fn ask_for_mapping(&mut self) {
+    /// Lets the user confirm the encoding and the mapping, even if the workspace has some that fit.
+    pub(in crate::worker) fn ask_for_mapping(&mut self) {
+        self.decoding.chosen = None;
         self.stored_mapping = StoredMappingUse::Suggested;
     }
 
@@ -64,6 +66,7 @@ impl FileOpener {
         let chosen = |(mapping, times): &(Mapping, Option<TimeFormat>)| ChosenMapping {
             mapping: mapping.clone(),
             times: times.map(|times| times.to_string()),
+            encoding: self.decoding.chosen.clone(),
         };
         earlier.chain(&self.confirmed).map(chosen).collect()
     }
@@ -86,9 +89,9 @@ impl FileOpener {
             return Ok(OpeningStep::Asks(question));
         }
         let problem = format!(
-            "{} lacks `{}`, by which its workspace has read earlier files.",
+            "{} lacks “{}”, by which earlier files of this name were read.",
             self.name,
-            lacking.join("`, `")
+            lacking.join("”, “")
         );
         Ok(OpeningStep::Unreadable(question, problem))
     }

@@ -6,7 +6,7 @@
 
 use everview_core::{Mapping, TimeFormat};
 
-use super::{ActiveRead, FileOpener, OpeningError, OpeningStep, define};
+use super::{ActiveRead, Decoding, FileOpener, OpeningError, OpeningStep, define};
 use crate::model::format::counted;
 use crate::worker::proposal::proposal_for;
 
@@ -71,6 +71,7 @@ impl FileOpener {
             opened_as: self.opened_as.take(),
             stored_mapping: self.stored_mapping,
             bytes: self.bytes,
+            decoding: Decoding::with_choice(self.decoding.chosen.take()),
             series,
             ..Self::new(name, None, self.total, self.begun)
         };

@@ -23,9 +23,9 @@ use crate::worker::moments::moments;
 use crate::worker::row::why;
 use crate::worker::saved;
 use crate::worker::shell::{
-    Shell, answer_misfit, confirm, connect, delete_workspace, forget, give_up, list_workspaces,
-    note_page, open_capsule, open_example, open_file, open_url, preview, reopen, show_opening,
-    wake,
+    Shell, answer_misfit, choose_encoding, confirm, connect, delete_workspace, forget, give_up,
+    list_workspaces, note_page, open_capsule, open_example, open_file, open_url, preview, reopen,
+    show_opening, wake,
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
@@ -50,6 +50,7 @@ impl Session {
             Request::OpenCapsule { bytes } => {
                 self.begin(|shell| open_capsule(shell, "the capsule", bytes))
             }
+            Request::ChooseEncoding(label) => self.begin(|shell| choose_encoding(shell, label)),
             Request::ConfirmMapping(chosen) => self.begin(move |shell| confirm(shell, &chosen)),
             Request::PreviewMapping(chosen) => {
                 return self.leave(move |shell| preview(shell, id, &chosen));

@@ -19,6 +19,7 @@ fn some_setup(rng: &mut Rng) -> Setup {
     let some_mapping = |rng: &mut Rng| ChosenMapping {
         mapping: Mapping { subject: Some(some_text(rng)), ..Mapping::default() },
         times: (rng.below(2) == 0).then(|| "day-first".into()),
+        encoding: (rng.below(2) == 0).then(|| "windows-1250".into()),
     };
     Setup {
         mappings: (0..rng.below(3)).map(|_| some_mapping(rng)).collect(),
@@ -55,6 +56,7 @@ fn a_setup_joins_only_a_workspace_in_which_it_replaces_nothing() {
     let mapping = |subject: &str| ChosenMapping {
         mapping: Mapping { subject: Some(subject.into()), ..Mapping::default() },
         times: None,
+        encoding: None,
     };
     let mappings = vec![mapping("region")];
     let setup = Setup { mappings, definitions: Some("# sent".into()), ..Setup::default() };

@@ -73,7 +73,7 @@ fn a_session_of_the_last_release_has_its_views_and_board() {
 #[test]
 fn two_tabs_keep_a_view_and_a_bookmark_each() {
     let mut stored = None;
-    let mut tabs = [file(&orders(8)), file(&orders(8))];
+    let mut tabs = [(); 2].map(|()| Box::new(file(&orders(8))));
     for tab in &mut tabs {
         save(tab, &mut stored);
     }
@@ -145,7 +145,7 @@ fn a_mapping_is_used_again_until_a_file_lacks_its_fields() {
     let OpeningStep::Unreadable(_, problem) = step("a,c\nx,1\n", &workspace).0 else {
         panic!("a file without the field asks")
     };
-    assert_eq!(problem, "a.csv lacks `b`, by which its workspace has read earlier files.");
+    assert_eq!(problem, "a.csv lacks “b”, by which earlier files of this name were read.");
 }
 
 #[test]

@@ -20,6 +20,7 @@ pub(super) fn opened(name: &str, bytes: &[u8]) -> Result<OpenedLog, OpeningError
         match opening.step(None)? {
             OpeningStep::Again => {}
             OpeningStep::Done => return opening.finish(),
+            OpeningStep::AsksEncoding(_) => opening.choose_encoding("utf-8".into()),
             OpeningStep::Hungry => panic!("the end was told"),
             OpeningStep::Asks(question) | OpeningStep::Unreadable(question, _) => {
                 panic!("it asks: {question:?}")

@@ -31,21 +31,6 @@ fn notice_kinds(mapping: &Mapping, input: &[u8]) -> Vec<NoticeKind> {
 }
 
 #[test]
-fn lines_in_utf16_are_read() {
-    let text = format!("{}\r\n{}\r\n", event("1"), event("2"));
-    for mark in ["\u{feff}", ""] {
-        let units: Vec<u16> = mark.encode_utf16().chain(text.encode_utf16()).collect();
-        for bytes in [
-            units.iter().flat_map(|unit| unit.to_le_bytes()).collect::<Vec<u8>>(),
-            units.iter().flat_map(|unit| unit.to_be_bytes()).collect(),
-        ] {
-            assert_eq!(Format::detect(&bytes), Format::Ndjson);
-            assert_eq!(ndjson(&bytes), BOTH);
-        }
-    }
-}
-
-#[test]
 fn json_over_several_lines_is_read() {
     let spread = |id: &str| event(id).replace(",\"", ",\n  \"").replace('{', "{\n  ");
     let data = |n: u32| format!("/s {n} T x {{\n  \"n\":{n}}}");
@@ -140,15 +125,8 @@ fn a_quote_does_not_affect_other_lines() {
 }
 
 #[test]
-fn a_table_in_windows_1252_is_read_with_a_remark() {
-    let input = b"what,who,note\nOpened,K\xf6ln,\x80\n";
-    assert_eq!(table(input), ["/file 1 Opened Köln \"€\""]);
-    assert_eq!(notice_kinds(&Mapping::default(), input), [NoticeKind::Windows1252]);
-}
-
-#[test]
 fn repeated_columns_and_unclear_numbers_are_noted() {
-    let twice = NoticeKind::SameColumn { column: "a".into() };
+    let twice = NoticeKind::SameColumn { column: "a".into(), given: "a_2".into() };
     assert_eq!(notice_kinds(&Mapping::default(), b"a,b,a\n1,2,3\n4,5,6\n"), [twice]);
     let either = NoticeKind::UnclearNumber { value: "1.234".into(), column: "b".into() };
     assert_eq!(notice_kinds(&Mapping::default(), b"a;b\nx;1.234\ny;2.500\n"), [either]);

@@ -155,12 +155,31 @@ fn nginx_has_any_name_of_a_user_and_escapes_bytes() {
 }
 
 #[test]
-fn the_key_and_time_that_kafka_prints_are_fields() {
-    let expected = r#"{"timestamp":1767225600000,"key":"o-1","type":"Placed"}"#;
-    assert_eq!(
-        records("CreateTime:1767225600000\tOffset:4\to-1\t{\"type\":\"Placed\"}\n"),
-        [expected]
-    );
+fn the_client_is_the_first_of_a_list_of_addresses() {
+    let line = r#"203.0.113.7, 2001:db8::1,10.0.0.2 - lee, ann [02/Mar/2026:10:05:01 +0000] "GET / HTTP/1.1" 200 2"#;
+    let expected = r#""client":"203.0.113.7","user":"lee, ann","proxies":"2001:db8::1,10.0.0.2"}"#;
+    assert!(records(line).concat().ends_with(expected), "{:?}", records(line));
+}
+
+#[test]
+fn all_that_kafka_prints_before_a_message_becomes_fields() {
+    for (before, fields) in [
+        ("CreateTime:17\tOffset:4\to-1\t", r#""timestamp":17,"kafka_offset":4,"key":"o-1","#),
+        ("LogAppendTime:17\t", r#""timestamp":17,"#),
+        (
+            "NO_TIMESTAMP\tPartition:0\ttrace:7\tnull\t",
+            r#""partition":0,"headers":"trace:7","key":null,"#,
+        ),
+        ("o-1\t", r#""key":"o-1","#),
+        ("{\"id\":1}\t", r#""key":"{\"id\":1}","#),
+        ("2026-01-01T10:00:00Z\t", ""),
+        ("10:00\tINFO\t", ""),
+    ] {
+        assert_eq!(
+            records(&format!("{before}{{\"offset\":1}}\n")),
+            [format!("{{{fields}\"offset\":1}}")]
+        );
+    }
 }
 
 #[test]
@@ -186,6 +205,22 @@ fn the_header_is_as_wide_as_the_rows_and_is_no_row_itself() {
 fn a_time_that_may_be_of_another_zone_or_epoch_is_refused() {
     let read = |time: &str| with_time("at", &format!("{{\"at\":{time}}}\n"));
     assert!(refusals(&read("\"Mon Mar 02 10:05:01 CST 2026\"")).contains("China"));
-    assert!(refusals(&read("639080139010000000")).contains("ticks"));
+    for (time, form) in [
+        ("639080139010000000", "ticks of .NET"),
+        ("134168907010000000", "file time of Windows"),
+        ("13416890701000000", "Chrome"),
+        ("\"2569-03-02T10:05:01Z\"", "Thai"),
+        ("\"13/03/2569\"", "Thai"),
+        ("25690113", "Thai"),
+        ("13416890701", "after 2200"),
+    ] {
+        assert!(refusals(&read(time)).contains(form), "{time}");
+    }
+    let late = format!(
+        "{}{{\"at\":\"2569-03-02T10:05:01Z\"}}\n",
+        "{\"at\":\"2026-03-02T10:05:01Z\"}\n".repeat(99)
+    );
+    assert!(refusals(&with_time("at", &late)).contains("Thai"));
+    assert_eq!(times(&read("\"2026-03-02 10:05:01 +0800 CST\"")), ["2026-03-02T02:05:01"]);
     assert_eq!(times(&read("\"Mon, 02 Mar 2026 10:05:01 CST\"")), ["2026-03-02T16:05:01"]);
 }

@@ -155,9 +155,6 @@ pub enum TimeProblem {
     /// It is a number in another unit.
     #[error("counts something else since 1970 than those before it")]
     OtherUnit,
-    /// It is a number that would be an unlikely time since 1970.
-    #[error("may count from another year than 1970, as the ticks of .NET and Windows do")]
-    OtherEpoch,
 }
 
 impl TimeFormat {
@@ -271,6 +268,16 @@ impl TimeUnit {
             _ => Self::Nanoseconds,
         })
     }
+}
+
+/// Returns true for microseconds after 2338 and nanoseconds before 2001, as counts since the year 1 or 1601 would be.
+pub(crate) const fn has_other_epoch(number: i64) -> bool {
+    matches!(number, 11_644_473_600_000_000..978_307_200_000_000_000)
+}
+
+/// Returns true for a time after 2200.
+pub(crate) const fn is_far_future(time: Timestamp) -> bool {
+    7_289_654_400_000 <= time.millis()
 }
 
 /// Returns the integer part of a number, or the largest integer if that needs more than 64 bits.

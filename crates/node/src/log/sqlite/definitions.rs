@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::{fs, io};
 
-use everview_core::text_of;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::encryption::LogKeys;
@@ -12,6 +11,7 @@ use super::file;
 use super::fingerprint::{Fingerprint, FingerprintKind};
 use crate::log::LogError;
 use crate::platform::os::{replace_for_owner, write_for_owner};
+use crate::platform::text::stored_text;
 
 /// The files in the data folder with chosen and with proposed definitions.
 pub const CHOSEN: &str = "views.toml";
@@ -95,8 +95,8 @@ impl StoredDefinitions {
     }
 
     pub fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
-        text_of(&self.plain(keys))
-            .ok_or_else(|| LogError::Corrupt { detail: "its definitions cannot be read".into() })
+        stored_text(&self.plain(keys))
+            .map_err(|_| LogError::Corrupt { detail: "its definitions cannot be read".into() })
     }
 
     /// Adds them to a backup.

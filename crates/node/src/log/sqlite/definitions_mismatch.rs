@@ -6,7 +6,6 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use everview_core::text_of;
 use everview_protocol::release::DefinitionsVersion;
 use everview_sync::definitions;
 
@@ -16,6 +15,7 @@ use crate::log::LogError;
 use crate::log::metadata::{last_definitions_version, metadata_key, text_metadata};
 use crate::log::program::AT_START;
 use crate::platform::logging;
+use crate::platform::text::stored_text;
 
 /// A file of definitions that is not the last version in the log.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl DefinitionsMismatch {
             return Ok(None);
         }
         let found = stored.map(|stored| stored.plain(keys));
-        let text = found.as_deref().and_then(text_of);
+        let text = found.as_deref().and_then(|bytes| stored_text(bytes).ok());
         if text.is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
             return Ok(None);
         }
@@ -125,7 +125,7 @@ fn looks_damaged(found: &[u8], recorded: &str) -> bool {
     };
     let is_broken = |text: String| is_close(text.as_bytes()) || definitions::parse(&text).is_err();
     // The bytes count too, since one that is no UTF-8 makes the whole file read in another encoding.
-    is_close(found) || text_of(found).is_none_or(is_broken)
+    is_close(found) || stored_text(found).ok().is_none_or(is_broken)
 }
 
 #[cfg(test)]

@@ -104,16 +104,54 @@ fn a_file_that_needs_a_guess_gives_no_rows_until_an_option_decides() {
 }
 
 #[test]
-fn a_dropped_record_or_column_and_a_view_that_was_emptied_fail_the_replay() {
+fn a_mapping_is_proposed_for_a_long_list_within_an_object() {
+    let rows = vec![r#"{"at":"2026-01-02","amount":2}"#; 9_000].join(",");
+    let file = written("rows.json", format!("{{\"rows\":[{rows}]}}").as_bytes());
+    check_errors(&replay(&file, &streams(), &[]), 2, &["--map time=at"]);
+}
+
+#[test]
+fn both_columns_of_one_name_can_be_read() {
+    let views = b"[views.v]\nkey = 'type'\non.'*'.add = { km = 'data.n', m = 'data.n_2' }";
+    let twice = written("twice.csv", b"kind,n,n\nRan,2,2000\n");
+    let run = replay(&twice, &written("twice.toml", views), &["--map", "type=kind"]);
+    check_errors(&run, 0, &["the second one is read as `n_2`"]);
+    assert_eq!(run.rows("v"), json!([{"type": "Ran", "km": 2, "m": 2000}]));
+}
+
+#[test]
+fn a_file_in_another_encoding_is_refused_until_the_option_names_it() {
+    let run = |bytes: &[u8], options: &[&str]| {
+        let options = [&["--map", "subject=city"], options].concat();
+        replay(&written("cities.csv", bytes), &streams(), &options)
+    };
+    let polish = b"city,n\n\xa3\xf3d\x9f,1\n";
+    check_errors(&run(polish, &[]), 4, &["line 2", "not UTF-8", "--encoding windows-1252"]);
+    check_errors(&run(polish, &["--encoding", "polish"]), 2, &["expected a label"]);
+    check_errors(
+        &run(polish, &["--encoding", "euc-jp"]),
+        1,
+        &["expected EUC-JP, found other bytes at byte 10"],
+    );
+
+    let marked = "\u{feff}city,n\nŁódź,1\n";
+    let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    for bytes in [&polish[..], marked.as_bytes(), &wide] {
+        let run = run(bytes, &["--encoding", "windows-1250"]);
+        assert_eq!(
+            (run.code, &run.rows("streams")[0]["subject"]),
+            (0, &json!("Łódź")),
+            "{}",
+            run.err
+        );
+    }
+}
+
+#[test]
+fn a_dropped_record_and_a_view_that_was_emptied_fail_the_replay() {
     let other =
         written("other.ndjson", (event(1, "Placed", "") + &event(1, "Paid", "")).as_bytes());
     check_errors(&replay(&other, &streams(), &[]), 4, &["but other content"]);
-    let twice = written("twice.csv", b"kind,n,n\nPlaced,1,2\n");
-    check_errors(
-        &replay(&twice, &streams(), &["--map", "type=kind"]),
-        4,
-        &["more than one column"],
-    );
 
     let at = |id, year: u32| event(id, "Seen", &format!(",\"time\":\"{year}-01-01T00:00:00Z\""));
     let file = written("far.ndjson", (at(1, 2026) + &at(2, 2099)).as_bytes());

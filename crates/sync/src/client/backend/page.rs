@@ -99,7 +99,9 @@ impl PageProblem {
     pub(super) fn of_event(cursor: String, reason: RefuseReason) -> Self {
         match reason {
             // Its own hint names the options of files, which a backend does not have.
-            RefuseReason::UnclearTime { found, .. } => Self::Time { cursor, found },
+            RefuseReason::UnclearTime { found, .. } | RefuseReason::UnlikelyTime { found, .. } => {
+                Self::Time { cursor, found }
+            }
             reason => Self::Event { cursor, reason },
         }
     }

@@ -8,6 +8,7 @@ import type { AddOptions, InputForm, InputPart } from "../messages/input.js";
 import type { Added } from "../messages/news.js";
 import { endInput, holdPart, type LocalSteps, orderInput, plainReader, readPart, setIdPrefix } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
+import { InputDecoder } from "./input-decoder.js";
 
 let encoder: TextEncoder | undefined;
 
@@ -24,17 +25,20 @@ export class InputReader {
   isFile = false;
   #engine: HostedEngine;
   #reader: Reader;
+  /** None while there is neither an encoding nor a byte. */
+  #decoder: InputDecoder | undefined;
   /** True if its name tells its rows from those of other files. */
   #isNamed: boolean;
 
   /** Only an input of `add` has a `log`. The events of a `local` one may meet those of another device. */
   constructor(engine: HostedEngine, form: InputForm, log?: "local" | "memory") {
     this.#engine = engine;
-    const { skipRefused, order, ...options }: AddOptions = (form !== "plain" && form) || {};
+    const { skipRefused, order, encoding, ...options }: AddOptions = (form !== "plain" && form) || {};
     const { mapping, name } = options;
     if (order !== undefined && order !== "time" && order !== "file") {
       throw coded("argument-invalid", `expected "time" or "file" for \`order\`, found "${order}"`);
     }
+    if (encoding !== undefined) this.#decoder = new InputDecoder(encoding);
     this.skipsRefused = skipRefused === true;
     this.#reader = form === "plain" ? plainReader() : new Reader(options);
     if (log && order !== "file") orderInput(this.#reader, order === "time");
@@ -48,7 +52,22 @@ export class InputReader {
 
   /** Returns true if no record was refused so far. */
   read(part: InputPart): boolean {
-    return readPart(this.#engine, this.#reader, bytesOf(part));
+    let isWhole = true;
+    for (const bytes of this.#decoded(part)) isWhole = readPart(this.#engine, this.#reader, bytes);
+    return isWhole;
+  }
+
+  #decoded(part: InputPart): Iterable<Uint8Array> {
+    if (typeof part === "string") return [bytesOf(part)];
+    this.#decoder ??= new InputDecoder(undefined);
+    return this.#decoder.decode(bytesOf(part), false);
+  }
+
+  /** Returns the bytes that the decoder still has at the end. */
+  #rest(): Iterable<Uint8Array> {
+    const decoder = this.#decoder;
+    this.#decoder = undefined;
+    return decoder?.decode(new Uint8Array(), true) ?? [];
   }
 
   free(): void {
@@ -59,6 +78,7 @@ export class InputReader {
   end(parts: readonly InputPart[]): Added {
     try {
       for (const part of parts) this.read(part);
+      for (const bytes of this.#rest()) readPart(this.#engine, this.#reader, bytes);
       return endInput(this.#engine, this.#reader);
     } finally {
       this.free();
@@ -83,12 +103,19 @@ export class InputReader {
   /** Holds a part for `draft`. Throws as `requireWhole` does at the first unreadable record, since a stream may never end. */
   hold(part: InputPart): void {
     this.isFile ||= typeof part !== "string";
-    const soFar = holdPart(this.#reader, bytesOf(part), this.isFile) as Added | undefined;
-    if (soFar) this.requireWhole(soFar);
+    this.#holdAll(this.#decoded(part));
+  }
+
+  #holdAll(slices: Iterable<Uint8Array>): void {
+    for (const bytes of slices) {
+      const soFar = holdPart(this.#reader, bytes, this.isFile) as Added | undefined;
+      if (soFar) this.requireWhole(soFar);
+    }
   }
 
   /** Returns the record of the parts that it holds, and what that adds. Throws as `requireWhole` does. */
   draft(steps: LocalSteps): [record: string | undefined, added: Added] {
+    this.#holdAll(this.#rest());
     const draft = steps.draftInput(this.#engine, this.#reader) as [string | undefined, Added];
     this.requireWhole(draft[1]);
     this.requireOrder(draft[1]);

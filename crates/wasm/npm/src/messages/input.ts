@@ -4,6 +4,8 @@ import type { ReadOptions } from "../exports.js";
 import type { Added } from "./news.js";
 
 export interface AddOptions extends ReadOptions {
+  /** The encoding of a file that is not UTF-8 and has no byte order mark, such as `windows-1252`. */
+  encoding?: string | undefined;
   /** True to store the readable records of an input, and to report the others in the result instead of throwing. */
   skipRefused?: boolean | undefined;
   /** `time` sorts the events of the input, and `file` keeps their order. One of them is needed if time runs backwards. */

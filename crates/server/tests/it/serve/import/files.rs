@@ -55,7 +55,10 @@ fn every_form_gives_the_views_of_a_replay() {
             String::new(),
         ),
         (packed.finish().unwrap(), String::new()),
-        (lines(&events).encode_utf16().flat_map(u16::to_le_bytes).collect(), String::new()),
+        (
+            lines(&events).encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            " --encoding utf-16le".into(),
+        ),
         (events[0].replace(r#""subject":"a""#, r#""shop":"south""#).into(), String::new()),
         (table.into(), format!("{map} --map time=at --by-time")),
         (logged.into(), format!("{map} --map data=body")),

@@ -14,6 +14,7 @@ export type Input = Parameters<typeof partsOf>[0];
 const ADD_OPTIONS: OptionKinds<AddOptions> = {
   name: "string",
   format: "string",
+  encoding: "string",
   mapping: "object",
   timeFormat: "string",
   decimalMark: "string",
