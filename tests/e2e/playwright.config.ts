@@ -2,24 +2,20 @@ import { defineConfig, type Project } from "@playwright/test";
 
 const address = `http://127.0.0.1:${process.env.DASHBOARD_PORT ?? 4790}`;
 
-const chromium: Project = {
-  name: "chromium",
-  use: {
-    browserName: "chromium",
-    launchOptions: {
-      executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-      args: [
-        "--no-sandbox",
-        "--disable-gpu",
-        "--disable-quic",
-        "--no-first-run",
-        "--disable-background-networking",
-        "--disable-component-update",
-        "--disable-sync",
-      ],
-    },
-  },
+const launchOptions = {
+  executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+  args: [
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+  ],
 };
+
+const chromium: Project = { name: "chromium" };
 
 const firefox: Project = {
   name: "firefox",
@@ -44,6 +40,7 @@ export default defineConfig({
   expect: { timeout: 20_000 },
   use: {
     baseURL: address,
+    launchOptions,
     // A service worker would answer from its cache, and bypass the responses that specs provide.
     serviceWorkers: "block",
     // Recording traces slows every test. To see more of a failure, run it with `--trace on`.
