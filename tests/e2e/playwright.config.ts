@@ -5,7 +5,6 @@ const address = `http://127.0.0.1:${process.env.DASHBOARD_PORT ?? 4790}`;
 const launchOptions = {
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
   args: [
-    "--no-sandbox",
     "--disable-gpu",
     "--disable-quic",
     "--no-first-run",

@@ -20,14 +20,13 @@ pub fn check(bytes: &[u8]) {
     let &[kind, cut, ref input @ ..] = bytes else { return };
     let format = [Format::Ndjson, Format::JsonArray, Format::Csv][usize::from(kind % 3)];
     let mapping = if kind & 0x80 == 0 { Mapping::cloud_events() } else { Mapping::default() };
-    let whole = read(format, &mapping, std::iter::once(input));
-    let pieces = read(format, &mapping, input.chunks(usize::from(cut) + 1));
-    let seen = if format == Format::Csv { seen_of_rows } else { seen };
+    let whole = read(format, &mapping, input, input.len().max(1));
+    let pieces = read(format, &mapping, input, usize::from(cut) + 1);
     assert_eq!(seen(&whole), seen(&pieces), "in pieces of {}", usize::from(cut) + 1);
     require_json(&whole, format, input);
 }
 
-fn read<'a>(format: Format, mapping: &Mapping, chunks: impl Iterator<Item = &'a [u8]>) -> Engine {
+fn read(format: Format, mapping: &Mapping, input: &[u8], chunk_bytes: usize) -> Engine {
     thread_local! {
         static EMPTY: Engine = {
             let mut engine = Engine::new(LIMITS);
@@ -41,7 +40,11 @@ fn read<'a>(format: Format, mapping: &Mapping, chunks: impl Iterator<Item = &'a 
     let mut reader = Reader::new(format, mapping, "/fuzz", LIMITS)
         .expect("the mapping can be read")
         .with_time_format(times);
-    for chunk in chunks {
+    // Only the lines below a line show that it is the header, so every host of a file lets its reader look ahead.
+    if format == Format::Csv {
+        reader.settle(input, true);
+    }
+    for chunk in input.chunks(chunk_bytes) {
         engine.read(&mut reader, chunk);
     }
     engine.finish(&mut reader);
@@ -52,17 +55,6 @@ fn read<'a>(format: Format, mapping: &Mapping, chunks: impl Iterator<Item = &'a 
 fn seen(engine: &Engine) -> String {
     let events: Vec<String> = engine.log().after(Position::new(0)).map(|e| e.to_json()).collect();
     format!("{} {:?} {events:#?}", engine.digest(), engine.intake())
-}
-
-/// Returns what the rows of a table resulted in, without their values. The rows in the first chunk
-/// decide if a column has numbers, so that depends on the size of the chunks.
-fn seen_of_rows(engine: &Engine) -> String {
-    let events: Vec<String> =
-        engine.log().after(Position::new(0)).map(|e| format!("{} {}", e.source, e.id)).collect();
-    let intake = engine.intake();
-    let refusals: Vec<(u64, u64)> =
-        intake.refusals.iter().map(|refused| (refused.line, refused.offset)).collect();
-    format!("{events:?} {refusals:?} {} {}", intake.duplicates, intake.gap_count)
 }
 
 /// Another JSON parser must accept the same texts.

@@ -85,7 +85,10 @@ test("single queries, first rows and the engine tell of stale rows", async (cont
   const db = await Everview.open({ views: VIEWS });
   context.after(() => db.close());
   await db.add(bad);
-  assert.match((await db.ignored())[0], /`sums` has quarantined the event `Added` of `b` \(id 3, position 1\): .*expected a number/);
+  assert.match(
+    (await db.ignored())[0],
+    /`sums` has quarantined the event `Added` of `b` \(id 3, position 1\): .*expected a number/,
+  );
   assert.equal((await db.page(TOTAL)).stale, 1);
 
   const rows = new Rows(server.url, { rows: await fetchRows(server.url, [TOTAL]) });
