@@ -34,6 +34,7 @@ mod selection;
 mod serialize;
 mod subquery;
 mod subscription;
+mod text_search;
 
 use alloc::boxed::Box;
 use alloc::string::String;

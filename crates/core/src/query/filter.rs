@@ -10,6 +10,7 @@ use super::Selection;
 use super::interval::{IntervalSet, OpenKinds};
 use super::run::ReadSource;
 use super::selection::is_excluded;
+use super::text_search::TextSearch;
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
 use crate::encoding::json::Json;
@@ -37,7 +38,8 @@ pub(super) struct FilterPart {
 
 #[derive(Debug, Clone)]
 enum RowTest {
-    Sql(Expr<Operand>),
+    /// A condition, with its searches if it is nothing but searches for a text, joined by `OR`.
+    Sql(Expr<Operand>, Option<Vec<TextSearch>>),
     /// A column has one of these cells, given by their bits in ascending order.
     Among(usize, Vec<u64>),
     /// The row is none of these.
@@ -172,7 +174,7 @@ impl QueryFilter {
     /// Returns false if no row with these known values meets all parts.
     pub(super) fn may_pass(&self, row: &[Option<Value>], search: &mut StaleSearch<'_>) -> bool {
         self.parts.iter().all(|part| match &part.test {
-            RowTest::Sql(expr) => search.may_hold(core::slice::from_ref(expr), row),
+            RowTest::Sql(expr, _) => search.may_hold(core::slice::from_ref(expr), row),
             RowTest::Among(column, bits) => row[*column].as_ref().is_none_or(|value| {
                 let cell = search.dictionary.find(&value.canonical());
                 cell.is_some_and(|cell| bits.binary_search(&cell.bits()).is_ok())
@@ -187,8 +189,13 @@ impl QueryFilter {
 
 impl RowTest {
     fn holds(&self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
+        if let Self::Sql(_, Some(searches)) = self
+            && let Some(is_found) = TextSearch::any(searches, scope)
+        {
+            return Ok(is_found);
+        }
         Ok(match self {
-            Self::Sql(expr) => {
+            Self::Sql(expr, _) => {
                 // The texts that a condition computes would otherwise add up over all rows.
                 let mark = scope.dictionary.mark();
                 let computed = scope.dictionary.computed();
@@ -230,7 +237,7 @@ pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
             && Json::parse(text).is_ok_and(|json| contains_as_written(&json.unescaped(), lower))
 }
 
-fn contains_as_written(text: &str, lower: &str) -> bool {
+pub(super) fn contains_as_written(text: &str, lower: &str) -> bool {
     let Some(&first) = lower.as_bytes().first() else { return true };
     if !lower.is_ascii() {
         return text.to_lowercase().contains(lower);
@@ -272,7 +279,8 @@ fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Filte
         }
         expr => {
             let on = served(&expr, dictionary);
-            parts.push(FilterPart { test: RowTest::Sql(expr), on });
+            let searches = TextSearch::all_of(&expr, dictionary);
+            parts.push(FilterPart { test: RowTest::Sql(expr, searches), on });
         }
     }
 }
