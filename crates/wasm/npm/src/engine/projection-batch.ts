@@ -25,27 +25,27 @@ export interface EventBatch {
 
 export type PlainEvent = { type: string; subject: string };
 
-export function eventsOf({ text, ends, numbers }: EventBatch): PlainEvent[] {
-  const events: PlainEvent[] = [];
+export function eventCount({ numbers }: EventBatch): number {
+  return numbers.length / NUMBERS;
+}
+
+export function eventAt({ text, ends, numbers }: EventBatch, index: number): PlainEvent {
   const field = (offset: number) => {
-    const at = events.length * TEXTS + offset;
+    const at = index * TEXTS + offset;
     return text.slice(at === 0 ? 0 : ends[at - 1], ends[at]);
   };
-  for (let first = 0; first < numbers.length; first += NUMBERS) {
-    const event = {
-      id: field(ID),
-      source: field(SOURCE),
-      type: field(TYPE),
-      subject: field(SUBJECT),
-      time: field(TIME) || undefined,
-      data: parseExact(field(DATA)),
-      position: numbers[first + POSITION],
-      version: numbers[first + VERSION],
-    };
-    const attributes = field(ATTRIBUTES);
-    events.push(attributes ? withAttributes(event, parseExact(`{${attributes}}`) as object) : event);
-  }
-  return events;
+  const event = {
+    id: field(ID),
+    source: field(SOURCE),
+    type: field(TYPE),
+    subject: field(SUBJECT),
+    time: field(TIME) || undefined,
+    data: parseExact(field(DATA)),
+    position: numbers[index * NUMBERS + POSITION],
+    version: numbers[index * NUMBERS + VERSION],
+  };
+  const attributes = field(ATTRIBUTES);
+  return attributes ? withAttributes(event, parseExact(`{${attributes}}`) as object) : event;
 }
 
 function withAttributes(event: PlainEvent & { data: unknown }, attributes: object): PlainEvent {

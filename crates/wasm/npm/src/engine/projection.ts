@@ -1,7 +1,7 @@
 // Runs the reducers of `projection`, and turns the engine's rows back into their states.
 //
-// States are never serialised. They stay in a list here, and the engine's row has the key, the `columns` and an index
-// into that list. Seeks and rollbacks restore the index like any other cell, so nothing has to report them to this file.
+// States are never serialised. They stay in a `StateStore`, and the engine's row has the key, the `columns` and an index
+// into that store. Seeks and rollbacks restore the index like any other cell, so nothing has to report them to this file.
 //
 // An index is never reused, not even by the next engine of a host. So rows with equal cells have the same state.
 
@@ -11,7 +11,8 @@ import type { ContextDecider, DecideContext, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../messages/change.js";
 import { hasFields } from "../messages/share-value.js";
 import { FrozenReducer } from "./frozen-state.js";
-import { cellText, type EventBatch, eventsOf, type PlainEvent } from "./projection-batch.js";
+import { cellText, type EventBatch, eventAt, eventCount, type PlainEvent } from "./projection-batch.js";
+import { type StateOrigin, StateStore } from "./state-store.js";
 
 /** The result of an event that changes no row. */
 const UNCHANGED = "[]";
@@ -27,12 +28,14 @@ interface StoredRows {
 /** A key while a batch is folded. All its spellings share the row, whose state is null while it does not exist. */
 interface BatchKey {
   keyText: string;
-  row: { state: unknown };
+  row: { identity: string; index: number | undefined; state: unknown };
 }
 
 interface RunningView {
   view: Projection;
   reducer: FrozenReducer;
+  /** The index of the latest state that was made for each row, if that is a large one. A rollback may have left it. */
+  latest: Map<string, number>;
 }
 
 type RowId = string | number | bigint;
@@ -44,14 +47,16 @@ export class ProjectionStates {
   /** True in a worker, whose rows reach the page as copies. */
   arePosted = false;
   #hasProjections = false;
-  #states: unknown[] = [];
+  #states = new StateStore();
+  /** The index of the first state of the batch that is folded. */
+  #batchStart = 0;
 
   /** Returns a function view as an engine takes it. `projector.js` calls `~run` in place of its own loop. */
   projectorOf(view: Projector): Projector {
     if (!isProjection(view)) return view;
     this.#hasProjections = true;
     const { key, columns, events, project } = view;
-    const run = this.#run.bind(this, { view, reducer: new FrozenReducer(view["~reducer"]) });
+    const run = this.#run.bind(this, { view, reducer: new FrozenReducer(view["~reducer"]), latest: new Map() });
     const projector = { key, columns: [...columns, STATE_INDEX], events, project, "~run": run };
     return projector;
   }
@@ -88,7 +93,7 @@ export class ProjectionStates {
   }
 
   stateAt(index: unknown): unknown {
-    return this.#states[index as number];
+    return this.#states.at(index as number);
   }
 
   #withId(id: unknown, index: unknown): object {
@@ -98,6 +103,7 @@ export class ProjectionStates {
 
   /** Folds a batch. Returns JSON with the changes of each event, or the message of its exception. */
   #run(running: RunningView, batch: EventBatch, stored: StoredRows, messageOf: (error: unknown) => string): string {
+    this.#batchStart = this.#states.length;
     const keys = new Map<RowId, BatchKey>();
     const rows = new Map<string, BatchKey["row"]>();
     const rowWith = (key: RowId) => {
@@ -107,8 +113,9 @@ export class ProjectionStates {
         const identity = stored.identityOf(keyText);
         let row = rows.get(identity);
         if (!row) {
-          const index = stored.find(keyText);
-          row = { state: index === undefined ? null : this.#states[Number(index)] };
+          const found = stored.find(keyText);
+          const index = found === undefined ? undefined : Number(found);
+          row = { identity, index, state: index === undefined ? null : this.#states.at(index) };
           rows.set(identity, row);
         }
         known = { keyText, row };
@@ -117,12 +124,15 @@ export class ProjectionStates {
       return known;
     };
     const heldStreams = new Set<string>();
-    const results = eventsOf(batch).map((event) => {
+    const results = Array.from({ length: eventCount(batch) }, (_, at) => {
+      const event = eventAt(batch, at);
       const { subject } = event;
       if (heldStreams.has(subject)) return UNCHANGED;
       try {
         const key = keyOf(running.view, event);
-        return key === undefined ? UNCHANGED : this.#apply(running, rowWith(key), event);
+        return key === undefined
+          ? UNCHANGED
+          : this.#apply(running, rowWith(key), event, repeaterOf(running.reducer, batch, at));
       } catch (error) {
         heldStreams.add(subject);
         return JSON.stringify(messageOf(error));
@@ -132,19 +142,36 @@ export class ProjectionStates {
   }
 
   /** Folds an event into its row, and returns the change. After an exception, the row is as it was. */
-  #apply({ view, reducer }: RunningView, { keyText, row }: BatchKey, event: PlainEvent): string {
-    const state = reducer.next(row.state, event, this.arePosted ? checkPostable : undefined);
+  #apply(running: RunningView, { keyText, row }: BatchKey, event: PlainEvent, repeat: StateOrigin["repeat"]): string {
+    const { view, reducer, latest } = running;
+    const { state, size } = reducer.next(row.state, event, this.arePosted ? checkPostable : undefined);
     if (Object.is(state, row.state)) return UNCHANGED;
     let cells = "null";
+    let index: number | undefined;
     if (state !== null) {
       const fields = fieldsOf(state);
       cells = "[";
       for (const column of view.columns) cells += `${cellText(fields[column], column)},`;
-      cells += `${this.#states.push(state) - 1}]`;
+      index = this.#states.add(
+        state,
+        row.index === undefined ? undefined : { index: row.index, state: row.state, size, repeat },
+      );
+      cells += `${index}]`;
     }
+    const previous = latest.get(row.identity);
+    if (previous !== undefined && previous >= this.#batchStart) this.#states.drop(previous);
+    else if (previous !== undefined) this.#states.release(previous);
+    if (index !== undefined && this.#states.isDroppable(index)) latest.set(row.identity, index);
+    else if (previous !== undefined) latest.delete(row.identity);
     row.state = state;
+    row.index = index;
     return `[[${keyText},${cells}]]`;
   }
+}
+
+/** The event is read anew, since the reducer may have changed its first copy. As a closure in `#run`, this would retain states. */
+function repeaterOf(reducer: FrozenReducer, batch: EventBatch, at: number): StateOrigin["repeat"] {
+  return (before) => reducer.repeat(before, eventAt(batch, at));
 }
 
 export function fieldsOf(state: unknown): Record<string, unknown> {

@@ -1,6 +1,7 @@
 // Copies of frozen states, which show whether a reducer changes them.
 
 import { hasFields, isPlainObject } from "../messages/share-value.js";
+import { ListMirror, LONG_LIST, UNGUARDED } from "./list-mirror.js";
 
 type Fields = Record<PropertyKey, unknown>;
 
@@ -72,6 +73,7 @@ export class LazyCopy extends StateCopy {
   /** The guards of the items of lists. They outlive a call, and report to the latest copy. */
   static #items = new WeakMap<object, unknown>();
   static #latest: LazyCopy;
+  static #mirrors = new WeakMap<unknown[], ListMirror>();
 
   static #TRAPS: ProxyHandler<{ part: Fields }> = {
     get: ({ part }, name) => LazyCopy.#latest.of(part[name]),
@@ -91,6 +93,24 @@ export class LazyCopy extends StateCopy {
   /** Two reads of one part must give the same copy, since a reducer may compare them. */
   #byPart = new Map<object, unknown>();
   #wasWritten = false;
+  #lent = new Map<ListMirror, unknown[]>();
+
+  /** Returns the mirror of a long list. It takes over that of the list before it. */
+  static mirrorOf(list: unknown[], before = list): ListMirror {
+    const mirror = LazyCopy.#mirrors.get(before) ?? new ListMirror(LazyCopy.#guardOf);
+    LazyCopy.#mirrors.set(list, mirror);
+    return mirror;
+  }
+
+  static #guardOf(item: unknown): unknown {
+    if (typeof item !== "object" || item === null) return item;
+    let guard = LazyCopy.#items.get(item);
+    if (!guard && needsGuard(item)) {
+      guard = new Proxy({ part: item }, LazyCopy.#TRAPS);
+      LazyCopy.#items.set(item, guard);
+    }
+    return guard ?? UNGUARDED;
+  }
 
   constructor() {
     super({ copiesInstances: true });
@@ -98,6 +118,8 @@ export class LazyCopy extends StateCopy {
   }
 
   override get isChanged(): boolean {
+    for (const [mirror, lent] of this.#lent) this.#note(!mirror.takeBack(lent));
+    this.#lent.clear();
     return this.#wasWritten || super.isChanged;
   }
 
@@ -105,7 +127,7 @@ export class LazyCopy extends StateCopy {
     if (typeof part !== "object" || part === null) return part;
     let copy = LazyCopy.#items.get(part) ?? this.#byPart.get(part);
     if (!copy) {
-      copy = needsGuard(part) ? new Proxy({ part }, LazyCopy.#TRAPS) : super.of(part);
+      copy = needsGuard(part) ? new Proxy({ part }, LazyCopy.#TRAPS) : (this.#borrow(part) ?? super.of(part));
       this.#byPart.set(part, copy);
     }
     return copy;
@@ -118,6 +140,15 @@ export class LazyCopy extends StateCopy {
       if (typeof item === "object" && item !== null) items[at] = LazyCopy.#items.get(item) ?? this.#ofNewItem(item);
     }
     return items;
+  }
+
+  #borrow(part: object): unknown[] | undefined {
+    if (!Array.isArray(part) || part.length < LONG_LIST || !Object.isFrozen(part)) return undefined;
+    const mirror = LazyCopy.mirrorOf(part);
+    // Two lists of one state may descend from the same.
+    const lent = this.#lent.has(mirror) ? undefined : mirror.lend(part);
+    if (lent) this.#lent.set(mirror, lent);
+    return lent;
   }
 
   #ofNewItem(item: object): unknown {
