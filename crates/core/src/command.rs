@@ -18,6 +18,8 @@
 //!
 //! - Deciders are pure. The time, the metadata and the rows of views reach them through a
 //!   [`Context`].
+//! - A command costs the same in a stream of any length. Its stream is read only as far as the decider
+//!   asks ([`StreamEvents`]), and that is from its cached state on (`state_cache`).
 //! - The events of a command are appended together or not at all.
 //! - A rejection by a decider is an [`Outcome`]. A [`DispatchError`] means that there was no
 //!   decision, and that nothing was appended.
@@ -26,7 +28,6 @@
 //!   a retry, and a client recognises the confirmation of its prediction.
 
 pub(crate) mod aggregate;
-mod cached;
 mod context;
 mod decider;
 mod dispatcher;
@@ -38,14 +39,19 @@ mod past;
 mod reason;
 mod required_fields;
 mod row_reads;
+mod state_cache;
 mod store;
+mod stream_events;
 #[cfg(test)]
 mod tests;
+mod typed_rules;
 
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cell::RefCell;
 
 use crate::collections::vec_map::VecMap;
 use crate::encoding::json::JsonError;
@@ -55,11 +61,14 @@ use crate::{AppendError, Epoch, Position, Timestamp};
 
 use crate::log::receipt::ReceiptCache;
 use dispatcher::Dispatcher;
+use state_cache::StateCache;
 
 pub use crate::engine::query::lookup_result::{FoundRow, LookupError, RowAnswer};
 pub use crate::engine::query::row_range::RowRange;
 pub use crate::log::message::{Fields, Message, MessageError, ObjectWriter};
 pub use crate::log::receipt::{Outcome, Receipt};
+#[doc(hidden)]
+pub use crate::log::{KEY_ATTRIBUTE, StreamMark};
 pub use aggregate::{Aggregate, Decided};
 pub use context::Context;
 pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
@@ -69,7 +78,10 @@ pub use outbox::{Outbox, Pending};
 pub use past::Past;
 pub use reason::RejectionReason;
 pub use required_fields::Need;
+#[doc(hidden)]
+pub use state_cache::FoldedState;
 pub use store::{EventStore, StoreError};
+pub use stream_events::StreamEvents;
 
 /// The longest idempotency key, in bytes.
 const MAX_KEY: usize = 255;
@@ -266,7 +278,12 @@ pub struct RegisterError {
 }
 
 /// The decider of each command type.
-type DeciderRegistry = VecMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
+type DeciderRegistry = VecMap<Cow<'static, str>, Rc<RegisteredDecider>>;
+
+struct RegisteredDecider {
+    decider: Box<dyn AnyDecider>,
+    states: RefCell<StateCache>,
+}
 
 /// Passes commands to the deciders of their types, and appends the resulting events to a log.
 ///
@@ -295,7 +312,8 @@ impl CommandBus {
         if let Some(known) = types.iter().find(|name| self.deciders.contains_key(*name)) {
             return Err(RegisterError { command_type: known.clone().into_owned() });
         }
-        let decider: Rc<dyn AnyDecider> = Rc::new(decider);
+        let decider =
+            Rc::new(RegisteredDecider { decider: Box::new(decider), states: RefCell::default() });
         for name in types {
             self.deciders.insert(name, Rc::clone(&decider));
         }
@@ -303,7 +321,7 @@ impl CommandBus {
     }
 
     pub(crate) fn decider(&self, command_type: &str) -> Option<&dyn AnyDecider> {
-        self.deciders.get(command_type).map(|decider| &**decider)
+        self.deciders.get(command_type).map(|it| &*it.decider)
     }
 
     /// Returns a sentence for each command and event of its deciders that has values which JSON cannot hold.
@@ -314,9 +332,8 @@ impl CommandBus {
 
     fn distinct_deciders(&self) -> impl Iterator<Item = &dyn AnyDecider> {
         // A decider is listed once for each of its types.
-        let first =
-            self.deciders.iter().filter(|(name, it)| it.command_types().first() == Some(name));
-        first.map(|(_, decider)| &**decider)
+        let all = self.deciders.iter().map(|(name, it)| (name, &*it.decider));
+        all.filter(|(name, it)| it.command_types().first() == Some(name)).map(|(_, it)| it)
     }
 
     /// Removes the decider of a command type. Returns false if it has none.
@@ -326,12 +343,12 @@ impl CommandBus {
 
     /// Returns the [critical views](AnyDecider::critical_views) of all deciders, maybe repeated.
     pub fn critical_views(&self) -> impl Iterator<Item = &str> {
-        self.deciders.values().flat_map(|decider| decider.critical_views())
+        self.deciders.values().flat_map(|it| it.decider.critical_views())
     }
 
     /// Returns true if commands of a type may [cross groups](AnyDecider::crosses_groups).
     pub fn crosses_groups(&self, command_type: &str) -> bool {
-        self.deciders.get(command_type).is_some_and(|decider| decider.crosses_groups(command_type))
+        self.decider(command_type).is_some_and(|decider| decider.crosses_groups(command_type))
     }
 
     /// Returns true if users may not send commands of a type: it is a version of one that reactions
@@ -342,9 +359,11 @@ impl CommandBus {
             && !self.decider(command_type).is_some_and(|it| it.is_also_from_users(command_type))
     }
 
-    /// Has all deciders [drop the states](AnyDecider::forget_after) that have folded later events.
+    /// Drops the cached states that have folded events after a position. A node calls this when such events were not
+    /// written after all, are erased, or get other upcasters.
+    #[doc(hidden)]
     pub fn forget_after(&self, position: Position) {
-        self.deciders.values().for_each(|decider| decider.forget_after(position));
+        self.deciders.values().for_each(|it| it.states.borrow_mut().forget_after(position));
     }
 
     /// Decides a command and appends its events to `log` with the time `now`.

@@ -32,6 +32,7 @@ mod automaton;
 mod before_snapshot;
 mod block;
 mod chronology;
+mod command_keys;
 mod dedup_window;
 mod deduplication;
 pub(crate) mod event;
@@ -50,6 +51,7 @@ mod segment;
 mod segment_list;
 mod shapes;
 mod stored;
+mod stream_index;
 mod time_search;
 mod transfer;
 
@@ -73,6 +75,7 @@ use block::{BlockWriter, EventLayout};
 pub(crate) use block::{EventBlock, FieldValue, PackedValue, TextLookupCache, json};
 pub use chronology::OutOfOrder;
 use chronology::TimeOrderCheck;
+pub use command_keys::KEY_ATTRIBUTE;
 pub(crate) use dedup_window::{DedupWindow, EventKey};
 pub(crate) use eviction::LogSummary;
 use fields::ExampleRecord;
@@ -91,6 +94,8 @@ pub(crate) use segment::Segment;
 use segment::StreamEntry;
 use segment_list::LogPart;
 pub use stored::{StoredBlock, StoredError};
+use stream_index::LazyIndexes;
+pub use stream_index::StreamMark;
 use time_search::TimeBlocks;
 pub use time_search::{AtTime, Disorder};
 pub use transfer::Stretch;
@@ -171,6 +176,7 @@ pub struct Log {
     time_blocks: TimeBlocks,
     /// The receipts of the latest commands.
     receipts: Rc<ReceiptCache>,
+    indexes: LazyIndexes,
     /// The events that a later release of the application has written, and that no view may read.
     pub(crate) later_events: Vec<Position>,
 }
@@ -474,6 +480,8 @@ impl Log {
             let Some(event_type) = self.type_code(self.head()) else { break };
             let Some(entry) = self.entry(self.len - 1) else { break };
             let previous = entry.previous(index_of(self.len));
+            let position = self.head();
+            self.indexes.0.get_mut().remove_last(entry.subject, position);
             self.len -= 1;
             self.types.remove_one(event_type);
             self.subjects.remove_one(entry.subject);
@@ -482,6 +490,7 @@ impl Log {
         }
         self.cut_segments(self.len);
         self.time_blocks.truncate(self.len);
+        self.indexes.0.get_mut().keys.truncate(self.len);
         let kept = kept.max(self.len);
         while let Some((_, source, before)) = self.sequenced.pop_if(|(index, ..)| *index >= kept) {
             self.sequences[source as usize] = before;

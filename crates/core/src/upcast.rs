@@ -20,6 +20,9 @@ use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
+use core::hash::{BuildHasher as _, Hash};
+
+use foldhash::fast::FixedState;
 
 use crate::collections::sort;
 use crate::collections::vec_map::VecMap;
@@ -112,6 +115,8 @@ pub(crate) struct Upcasters {
     /// For each event type that may be converted, the possible first upcasters. Those that read the
     /// version from the event come first.
     first: VecMap<String, Vec<usize>>,
+    /// Differs between upcasters that may convert differently. It is 0 without any.
+    pub(crate) identity: u64,
 }
 
 /// A compiled upcaster.
@@ -158,6 +163,10 @@ impl UpcastEvent {
     }
 }
 
+fn identify(before: u64, upcaster: impl Hash) -> u64 {
+    FixedState::with_seed(before).hash_one(upcaster)
+}
+
 impl Upcasters {
     /// Compiles declared upcasters and those written in Rust.
     pub(crate) fn compile(
@@ -178,7 +187,8 @@ impl Upcasters {
                 convert: Rc::new(move |event| recipe.apply(event, &mut Dictionary::default())),
             });
         }
-        Self::chained(steps, rust_upcasters)
+        let chained = Self::chained(steps, rust_upcasters)?;
+        Ok(Self { identity: declared.iter().fold(chained.identity, identify), ..chained })
     }
 
     /// Does the same if all upcasters are written in Rust.
@@ -208,7 +218,8 @@ impl Upcasters {
         for (index, step) in steps.iter().enumerate() {
             first.get_or_default(step.from.clone()).push(index);
         }
-        Ok(Self { steps, first })
+        let addresses = rust_upcasters.iter().map(|it| (&it.from, (&raw const *it.code).addr()));
+        Ok(Self { steps, first, identity: addresses.fold(0, identify) })
     }
 
     pub(crate) const fn is_empty(&self) -> bool {

@@ -48,8 +48,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_cluster::Lineage;
-use everview_core::Position;
 use everview_core::command::{CommandBus, Context, DispatchError};
+use everview_core::{Event, Position};
 use serde_json::Value;
 use tokio::sync::{Mutex, OwnedMutexGuard, watch};
 
@@ -408,11 +408,16 @@ impl Rules {
         Some(loaded.kept.get(&key_of(decider, stream)))
     }
 
-    /// Folds some of a context's events, which follow those of [`Rules::folded`].
-    pub(crate) fn fold(&self, name: &str, context: &Context<'_>) -> Result<(), DispatchError> {
+    /// Folds some of the events, which follow those of [`Rules::folded`].
+    pub(crate) fn fold(
+        &self,
+        name: &str,
+        context: &Context<'_>,
+        events: &[Event<'_>],
+    ) -> Result<(), DispatchError> {
         let Some(mut loaded) = self.loaded().map(|it| it.borrow_mut()) else { return Ok(()) };
         let Some(decider) = loaded.decider_of(name) else { return Ok(()) };
-        loaded.fold(decider, name, context, context.events).map(drop)
+        loaded.fold(decider, name, context, events).map(drop)
     }
 
     /// Ends a command that was admitted. Returns the reason if it has failed through no fault of

@@ -35,7 +35,6 @@
 mod agreement;
 mod backend;
 mod backoff;
-mod command_keys;
 mod command_queue;
 mod digests;
 mod final_response;

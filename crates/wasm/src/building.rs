@@ -31,7 +31,7 @@ impl Engine {
     /// Throws `definitions-invalid` if a view outgrows its budget; the old views stay then.
     pub fn build(&mut self, events: Option<f64>) -> Result<Ts<Progress>, JsValue> {
         let events = events.map_or(usize::MAX, argument::count);
-        let built = self.redefine(|engine| {
+        let built = self.ask(|engine| {
             let was_building = engine.building().is_some();
             let progress = engine.build(events);
             engine.build_error().filter(|_| was_building).cloned().map_or(Ok(progress), Err)

@@ -164,15 +164,6 @@ impl Engine {
         change(predictions, &mut Ahead { engine, bus, outbox })
     }
 
-    /// Calls `change`, after which the engine may have other upcasters.
-    pub(crate) fn redefine<T>(
-        &mut self,
-        change: impl FnOnce(&mut core::Engine) -> T,
-    ) -> Result<T, JsValue> {
-        self.commands.environment.forget_states();
-        self.ask(change)
-    }
-
     /// Runs `change` on views that have all confirmed events and no predicted ones.
     pub(crate) fn change(&mut self, change: &mut dyn FnMut(&mut core::Engine)) {
         self.follow();

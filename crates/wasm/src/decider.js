@@ -2,10 +2,13 @@
 //
 // The package and the server both run this file, so it uses nothing but the language. A host makes one `Decider` for
 // each decider of a program. For a command it calls `folded`, and then `decide` with the events after that version.
-// When a version no longer names the same events, it calls `forget`, or it gives both calls `marks`.
+// When a version no longer names the same events, it calls `forget`, or it gives both calls `markAt`.
 
 /** The most streams whose states a decider keeps. */
 const MOST_STREAMS = 1_000;
+
+/** A stream of this length keeps so many of its latest states, for undos and for commands that are repeated. */
+const [LONG_STREAM, LONG_STREAM_STATES] = [500, 8];
 
 /** The most issues of a schema that a node reports. */
 const MAX_ISSUES = 100;
@@ -121,7 +124,7 @@ export class Decider {
   #json;
   /** The part `writes` of its application. */
   #writes;
-  /** For each stream, the states after its confirmed events and after all. The stream that was used last is last. */
+  /** For each stream, the state after its confirmed events, and the latest ones. The stream that was used last is last. */
   #kept = new Map();
   /** The stream whose latest state `folded` has put back, until the program gets that state. */
   #ready;
@@ -163,19 +166,19 @@ export class Decider {
   }
 
   /**
-   * Returns the version of the latest state that is kept of a stream, or 0. With `marks`, a state counts only while
-   * `marks[version]` is what it was when the state was kept.
+   * Returns the version of the latest state that is kept of a stream, or 0. With `markAt`, a state counts only while
+   * `markAt(version)` is what it was when the state was kept.
    */
-  folded(stream, marks) {
+  folded(stream, markAt) {
     const kept = this.#kept.get(stream) ?? [];
-    while (kept.length > 0 && !(kept.at(-1).mark === marks?.[kept.at(-1).count] && kept.at(-1).undo())) kept.pop();
+    while (kept.length > 0 && !(kept.at(-1).mark === markAt?.(kept.at(-1).count) && kept.at(-1).undo())) kept.pop();
     this.#ready = stream;
     return kept.at(-1)?.count ?? 0;
   }
 
   /** Returns the state after the events, and keeps it. */
-  #fold(stream, events, marks, confirmed) {
-    if (this.#ready !== stream) this.folded(stream, marks);
+  #fold(stream, events, markAt, confirmed) {
+    if (this.#ready !== stream) this.folded(stream, markAt);
     this.#ready = undefined;
     const kept = this.#kept.get(stream) ?? [];
     let { state, count = 0 } = kept.at(-1) ?? {};
@@ -185,18 +188,17 @@ export class Decider {
       throw new Error(`expected the events after version ${count}, found those from ${before + 1} to ${last}`);
     }
     const firm = confirmed ?? last;
-    // The marks may be in the module's memory, which may move while the program runs.
-    const ends = [firm, last].map((end) => [end, marks?.[end]]);
     if (kept.length === 0) state = this.#initial();
-    for (const [end, mark] of ends) {
+    for (const end of [firm, last]) {
       if (end <= count) continue;
       for (; count < end; count += 1) state = this.#evolve(state, events[count - before]);
       const undo = undoOf(state);
-      if (undo) kept.push({ state, count, mark, undo });
+      if (undo) kept.push({ state, count, mark: markAt?.(end), undo });
     }
     const base = kept.findLast((one) => one.count <= firm);
     this.#kept.delete(stream);
-    this.#kept.set(stream, kept.filter((one) => one === base || one === kept.at(-1)));
+    const first = kept.length - (count < LONG_STREAM ? 1 : LONG_STREAM_STATES);
+    this.#kept.set(stream, kept.filter((one, at) => one === base || at >= first));
     if (this.#kept.size > MOST_STREAMS) this.#kept.delete(this.#kept.keys().next().value);
     return state;
   }
@@ -209,13 +211,13 @@ export class Decider {
    * - `events` is JSON: `[{ type, version, data, time?, user?: { id } }]`. They may begin before the kept version.
    * - `row(view, question)` gets JSON: a key as a list, or a range. It returns a list of objects with cells as a query
    *   has them, or undefined if it cannot read the question.
-   * - `marks` and `confirmed`, the version of the last event that is not predicted, may be left out.
+   * - `markAt` and `confirmed`, the version of the last event that is not predicted, may be left out.
    *
    * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
    */
-  decide(command, events, row, marks, confirmed) {
+  decide(command, events, row, markAt, confirmed) {
     const asked = this.#json.parseExact(command);
-    const state = this.#fold(asked.stream, this.#json.parseExact(events), marks, confirmed);
+    const state = this.#fold(asked.stream, this.#json.parseExact(events), markAt, confirmed);
     const { type, version, run } = this.#commands.get(asked.type);
     asked.type = type;
     // A reaction belongs to the module that runs, so its row needs no conversion.

@@ -3,16 +3,16 @@
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write as _};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::rc::Rc;
 
 use everview_core::command::{AnyDecider, Context, DecisionAcross, MessageError, StreamDraft};
 use everview_core::json::{Json, quote};
-use everview_core::{DispatchError, Event, Position};
-use js_sys::{Array, Math, Object, Reflect};
+use everview_core::{DispatchError, Position};
+use js_sys::{Array, Object, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::argument;
 use crate::engine::exact;
 use crate::error::message;
 use crate::values::out_cell;
@@ -111,7 +111,7 @@ extern "C" {
     fn types(this: &Functions) -> Vec<String>;
 
     #[wasm_bindgen(method)]
-    fn folded(this: &Functions, stream: &str, digests: &[f64]) -> usize;
+    fn folded(this: &Functions, stream: &str, mark_at: &dyn Fn(f64) -> f64) -> f64;
 
     #[wasm_bindgen(method, catch)]
     fn decide(
@@ -119,8 +119,8 @@ extern "C" {
         command: &str,
         events: &str,
         row: &dyn Fn(String, String) -> JsValue,
-        digests: &[f64],
-        confirmed: usize,
+        mark_at: &dyn Fn(f64) -> f64,
+        confirmed: f64,
     ) -> Result<String, JsValue>;
 }
 
@@ -133,20 +133,12 @@ pub(crate) struct DeciderEnvironment {
     pub(crate) user: RefCell<Option<String>>,
     /// The message of the last exception, for each type of command that has had one.
     pub(crate) exceptions: RefCell<Vec<(String, String)>>,
-    /// Keeps writers of events from choosing two streams with one digest.
-    seed: Cell<u64>,
 }
 
 impl DeciderEnvironment {
     pub(crate) fn at(confirmed: Position) -> Self {
         let user = Some(ANONYMOUS.to_owned());
-        let seed = Math::random().to_bits();
-        Self {
-            confirmed: confirmed.into(),
-            user: user.into(),
-            exceptions: RefCell::default(),
-            seed: seed.into(),
-        }
+        Self { confirmed: confirmed.into(), user: user.into(), exceptions: RefCell::default() }
     }
 
     fn note_exception(&self, command_type: &str, error: &JsValue) {
@@ -156,11 +148,6 @@ impl DeciderEnvironment {
             exceptions.retain(|(known, _)| known != command_type);
             exceptions.push((command_type.into(), message(error)));
         }
-    }
-
-    /// Changes all digests, so that no kept state fits any more.
-    pub(crate) fn forget_states(&self) {
-        self.seed.set(self.seed.get().wrapping_add(1));
     }
 }
 
@@ -182,18 +169,19 @@ impl Decider {
         Ok(Self { source, functions, environment })
     }
 
-    /// Returns a digest of 53 bits for each beginning of a stream, from the empty one. A kept state
-    /// is named by its digest, so no change of the log has to be reported to it.
-    fn digests(&self, stream: &[Event<'_>]) -> Vec<f64> {
-        let mut hasher = DefaultHasher::new();
-        self.environment.seed.get().hash(&mut hasher);
-        let later = stream.iter().map(|event| {
-            let time = event.time.map(everview_core::Timestamp::millis);
-            // The record has the user.
-            (event.event_type, event.version, time, &*event.data, &*event.raw).hash(&mut hasher);
-            exact(hasher.finish() >> 11)
-        });
-        std::iter::once(0.0).chain(later).collect()
+    /// Returns the version of the last event of a context's stream that is not predicted.
+    fn confirmed_version(&self, context: &Context<'_>) -> u64 {
+        let head = self.environment.confirmed.get();
+        let mut versions = 0..context.version();
+        while !versions.is_empty() {
+            let middle = versions.end - (versions.end - versions.start) / 2;
+            if context.mark(middle).is_none_or(|mark| mark.position <= head) {
+                versions.start = middle;
+            } else {
+                versions.end = middle - 1;
+            }
+        }
+        versions.start
     }
 
     /// Returns a command as `decider.js` takes it.
@@ -214,9 +202,9 @@ impl Decider {
     }
 
     /// Returns the events of a stream after a version as one JSON text.
-    fn events(context: &Context<'_>, after: usize) -> Result<String, DispatchError> {
+    fn events(context: &Context<'_>, after: u64) -> Result<String, DispatchError> {
         let mut out = String::from("[");
-        for event in context.events.iter().skip(after) {
+        for event in context.events_after(after)? {
             let upcast = context.upcast(event)?;
             let (event_type, data) = match &upcast {
                 Some(draft) => (&*draft.event_type, &*draft.data),
@@ -261,16 +249,20 @@ impl AnyDecider for Decider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let digests = self.digests(context.events);
-        let head = self.environment.confirmed.get();
-        let confirmed = context.events.partition_point(|event| event.position <= head);
-        let events = Self::events(context, self.functions.folded(context.stream, &digests))?;
+        // A kept state is named by its mark, so no change of the log has to be reported to it. NaN equals none.
+        let mark_at = |version: f64| {
+            let mark = context.mark(argument::count(version) as u64);
+            mark.map_or(f64::NAN, |mark| exact(mark.records >> 11))
+        };
+        let folded = argument::count(self.functions.folded(context.stream, &mark_at));
+        let events = Self::events(context, folded as u64)?;
+        let confirmed = exact(self.confirmed_version(context));
         let command = self.command(context, command_type, data);
         let find =
             |view: String, question: String| rows(context, &view, &question).unwrap_or_default();
         let undecided =
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
-        let decided = self.functions.decide(&command, &events, &find, &digests, confirmed);
+        let decided = self.functions.decide(&command, &events, &find, &mark_at, confirmed);
         let decided = decided
             .inspect_err(|error| self.environment.note_exception(command_type, error))
             .map_err(|error| undecided(message(&error)))?;

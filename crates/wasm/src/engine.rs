@@ -61,8 +61,7 @@ impl Engine {
     /// Throws `definitions-invalid`; the engine then keeps its views.
     pub fn define(&mut self, definitions: &str) -> Result<(), JsValue> {
         let parsed = parse(definitions)?;
-        self.redefine(|engine| engine.define(&parsed))?
-            .map_err(with_code(Code::DefinitionsInvalid))?;
+        self.ask(|engine| engine.define(&parsed))?.map_err(with_code(Code::DefinitionsInvalid))?;
         self.definitions_text = definitions.into();
         Ok(())
     }
@@ -75,7 +74,7 @@ impl Engine {
     #[wasm_bindgen(js_name = outlineModule)]
     pub fn outline_module(&mut self, definitions: &str) -> Result<String, JsValue> {
         let parsed = parse(definitions)?;
-        self.redefine(|engine| engine.define(&parsed))?
+        self.ask(|engine| engine.define(&parsed))?
             .map_err(|error| module_errors::of_defining(definitions, &error))
             .map_err(with_code(Code::DefinitionsInvalid))?;
         Ok(self.inner.outline())
@@ -273,9 +272,9 @@ impl Engine {
     ) -> Result<Vec<Ts<RecordedEvent>>, JsValue> {
         let after = after.map_or(0, argument::count) as u64;
         let last = place(self.position());
-        let events = self.inner.log().stream(stream);
-        let events = events.filter(|event| event.version > after && event.position <= last);
-        let events = events.take(limit.map_or(usize::MAX, argument::count));
+        let limit = limit.map_or(usize::MAX, argument::count);
+        let events = self.inner.log().stream_page(stream, after, limit);
+        let events = events.into_iter().take_while(|event| event.position <= last);
         let events = events.map(|event| out(&RecordedEvent::from(event))).collect();
         self.check()?;
         events

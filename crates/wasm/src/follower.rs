@@ -279,7 +279,7 @@ impl Follower {
             engine.end_load();
         }
         if self.is_building {
-            engine.redefine(|engine| engine.build_step(BUILD_STEP_EVENTS))?;
+            engine.ask(|engine| engine.build_step(BUILD_STEP_EVENTS))?;
             self.is_building = engine.inner.building().is_some();
             self.changes += u32::from(!self.is_building);
         }

@@ -5,10 +5,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
-use super::cached::{CachedDecider, TypedRules};
 use super::decider::read_event;
+use super::typed_rules::TypedRules;
 use super::{
-    AnyDecider, Context, DeciderEvents, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
+    AnyDecider, Context, DeciderEvents, DecisionAcross, DispatchError, Draft, FoldedState, Message,
+    StreamDraft,
 };
 use crate::Event;
 use crate::encoding::json::Json;
@@ -70,12 +71,13 @@ pub trait Aggregate: Default {
         AggregateDecider::<Self>(PhantomData)
     }
 
-    /// Returns a decider that [caches](super::Decider::cached) the states of its streams.
+    /// Returns [`Aggregate::decider`]. A bus caches the states of every decider.
+    #[doc(hidden)]
     fn cached_decider() -> impl AnyDecider + Send + 'static
     where
-        Self: Send + 'static,
+        Self: 'static,
     {
-        CachedDecider::<_, Self>::new(AggregateDecider::<Self>(PhantomData))
+        Self::decider()
     }
 }
 
@@ -87,7 +89,7 @@ pub(crate) const SOURCE: &str = "/commands";
 
 struct AggregateDecider<A>(PhantomData<fn() -> A>);
 
-impl<A: Aggregate> TypedRules for AggregateDecider<A> {
+impl<A: Aggregate + 'static> TypedRules for AggregateDecider<A> {
     type State = A;
     type Command = A::Command;
     type Event = A::Event;
@@ -113,7 +115,7 @@ impl<A: Aggregate> TypedRules for AggregateDecider<A> {
     }
 }
 
-impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
+impl<A: Aggregate + 'static> AnyDecider for AggregateDecider<A> {
     fn command_types(&self) -> Vec<Cow<'static, str>> {
         A::Command::TYPES.iter().copied().map(Cow::Borrowed).collect()
     }
@@ -128,7 +130,17 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        self.fold_and_decide(context, command_type, data)
+        self.fold_and_decide(context, command_type, data, &mut None)
+    }
+
+    fn decide_cached(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+        cached: &mut Option<FoldedState>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        self.fold_and_decide(context, command_type, data, cached)
     }
 
     fn critical_views(&self) -> Vec<&str> {

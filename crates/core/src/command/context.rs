@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::row_reads::RowReads;
-use super::{DispatchError, Draft, EventStore, FoundRow, RowRange};
+use super::stream_events::check_whole;
+use super::{DispatchError, Draft, EventStore, FoundRow, RowRange, StreamEvents, StreamMark};
 use crate::encoding::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
@@ -17,11 +18,9 @@ pub struct Context<'a> {
     pub stream: &'a str,
     /// The time of the command, which its events get too.
     pub time: Timestamp,
-    /// The events of the stream so far. A decider that keeps a state may get only the last ones
-    /// ([`AnyDecider::folded`](super::AnyDecider::folded)).
-    pub events: &'a [Event<'a>],
-    /// The number of the stream's events before `events`.
-    pub(super) skipped: u64,
+    /// The events of the stream so far. Reading them takes the longer, the longer the stream is, so decide from
+    /// the state where you can.
+    pub events: &'a StreamEvents<'a>,
     pub(super) metadata: &'a [(String, String)],
     pub(super) log: Option<&'a dyn EventStore>,
     /// None outside a bus.
@@ -42,7 +41,8 @@ impl fmt::Debug for Context<'_> {
 impl<'a> Context<'a> {
     /// Creates a context without events and metadata, as for a test of rules.
     pub const fn new(stream: &'a str, time: Timestamp) -> Self {
-        Self { stream, time, events: &[], skipped: 0, metadata: &[], log: None, row_reads: None }
+        let events = &const { StreamEvents::new(&[]) };
+        Self { stream, time, events, metadata: &[], log: None, row_reads: None }
     }
 
     /// Returns the context with this metadata, as names and values.
@@ -78,8 +78,26 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the number of events in the stream.
-    pub const fn version(&self) -> u64 {
-        self.skipped + self.events.len() as u64
+    pub fn version(&self) -> u64 {
+        self.events.version()
+    }
+
+    /// Returns the events of the stream after a version, for a decider that has cached the state at that version.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DispatchError::IncompleteStream`] if the log lacks some.
+    #[doc(hidden)]
+    pub fn events_after(&self, version: u64) -> Result<&'a [Event<'a>], DispatchError> {
+        let events = self.events.after(version);
+        check_whole(self.stream, events.len(), self.version().saturating_sub(version))?;
+        Ok(events)
+    }
+
+    /// Returns the mark of the stream at a version. A state that was cached there holds while the mark is the same.
+    #[doc(hidden)]
+    pub fn mark(&self, version: u64) -> Option<StreamMark> {
+        self.events.mark(version)
     }
 
     /// Returns the row of a view that has this key, after all events before the command. No other

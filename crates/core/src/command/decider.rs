@@ -5,9 +5,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
-use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
-use super::{Context, DeciderEvents, DispatchError, Message};
+use super::typed_rules::TypedRules;
+use super::{Context, DeciderEvents, DispatchError, FoldedState, Message};
+use crate::Event;
 use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived;
@@ -15,13 +16,12 @@ use crate::log::message::derived;
 use crate::log::message::derived::{DatumReader, SerdeError};
 use crate::projection::StreamPatterns;
 use crate::upcast::version_among;
-use crate::{Event, Position};
 
 /// Decides commands. A decider is pure: the same events and the same command give the same
 /// decision.
 ///
-/// The state holds only what decisions need. It is folded from the stream for each command, unless
-/// it is [cached](Decider::cached), and never stored.
+/// The state holds only what decisions need. It is folded from the stream, and never stored. A bus caches the states
+/// of up to 10,000 long streams, so a command costs no more there than in a short one.
 pub trait Decider {
     /// The state that decisions depend on. Its default is that of a stream without events.
     type State: Default;
@@ -85,22 +85,13 @@ pub trait Decider {
         None
     }
 
-    /// Returns a decider that caches the states of up to 10,000 streams. On a node, a command then
-    /// costs no more on a long stream than on a short one. [`Context::events`] has only the latest events.
-    ///
-    /// ```
-    /// use everview_core::command::{CommandBus, Decider as _};
-    /// use everview_core::orders::Orders;
-    ///
-    /// CommandBus::new().register(Orders.cached())?;
-    /// # Ok::<(), everview_core::command::RegisterError>(())
-    /// ```
+    /// Returns this decider. A bus caches the states of every decider.
+    #[doc(hidden)]
     fn cached(self) -> impl AnyDecider + Send + 'static
     where
         Self: Sized + Send + 'static,
-        Self::State: Send,
     {
-        CachedDecider::<Self, Self::State>::new(self)
+        self
     }
 }
 
@@ -202,18 +193,21 @@ pub trait AnyDecider {
         false
     }
 
-    /// Returns the version of a stream whose state the decider keeps. The next
-    /// [`Context::events`] may then begin with the event of that version, so that long streams cost
-    /// no more than short ones. Whoever lets a log lose or change events must have the decider
-    /// [drop its states](AnyDecider::forget_after).
-    fn folded(&self, stream: &str) -> u64 {
-        let _ = stream;
-        0
+    /// Decides like [`AnyDecider::decide`], from the state that it has left for this stream if that still holds.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`AnyDecider::decide`].
+    #[doc(hidden)]
+    fn decide_cached(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+        _cached: &mut Option<FoldedState>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        self.decide(context, command_type, data)
     }
-
-    /// Drops the states that have folded events after a position. A node calls this when such events
-    /// were not written after all, are erased, or get other upcasters.
-    fn forget_after(&self, _position: Position) {}
 
     /// Reads a command without deciding it, to find its schema. Returns none unless serde reads it.
     #[cfg(feature = "serde")]
@@ -235,7 +229,7 @@ pub trait AnyDecider {
     }
 }
 
-impl<D: Decider> TypedRules for D {
+impl<D: Decider + 'static> TypedRules for D {
     type State = <D as Decider>::State;
     type Command = <D as Decider>::Command;
     type Event = <D as Decider>::Event;
@@ -269,7 +263,7 @@ impl<D: Decider> TypedRules for D {
 }
 
 #[diagnostic::do_not_recommend]
-impl<D: Decider> AnyDecider for D {
+impl<D: Decider + 'static> AnyDecider for D {
     fn command_types(&self) -> Vec<Cow<'static, str>> {
         D::Command::TYPES.iter().copied().map(Cow::Borrowed).collect()
     }
@@ -284,7 +278,17 @@ impl<D: Decider> AnyDecider for D {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        self.fold_and_decide(context, command_type, data)
+        self.fold_and_decide(context, command_type, data, &mut None)
+    }
+
+    fn decide_cached(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+        cached: &mut Option<FoldedState>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        self.fold_and_decide(context, command_type, data, cached)
     }
 
     fn critical_views(&self) -> Vec<&str> {

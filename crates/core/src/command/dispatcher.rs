@@ -8,18 +8,25 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::ControlFlow;
 
 use super::fingerprint::fingerprint;
 use super::row_reads::RowReads;
 use super::store::{EventStore, StoreError};
+use super::stream_events::{StoredStream, check_whole};
 use super::{
-    AnyDecider, Command, Context, DeciderRegistry, DecisionAcross, DispatchError, MAX_KEY, Outcome,
-    Receipt, RejectionReason, StreamDraft, is_event_of,
+    AnyDecider, Command, Context, DeciderRegistry, DecisionAcross, DispatchError, FoldedState,
+    MAX_KEY, Outcome, Receipt, RegisteredDecider, RejectionReason, StreamDraft, StreamEvents,
+    is_event_of,
 };
 use crate::encoding::json::Json;
 use crate::log::receipt::{ReceiptCache, identity};
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
+
+/// The length from which the state of a stream is cached, and its keys are looked up. A shorter stream is read as a
+/// whole, and would crowd out the states that gain.
+const LONG_STREAM: u64 = 8;
 
 /// Everything that is needed to decide one command.
 pub(super) struct Dispatcher<'a> {
@@ -41,6 +48,15 @@ enum KeyUse {
     Events,
 }
 
+/// A decision, before its events are appended.
+struct Verdict {
+    decision: DecisionAcross,
+    /// The version of the stream for which it holds.
+    version: u64,
+    /// The last event of the stream, if the receipt has no event of the command to refer to.
+    last: Option<(Position, Epoch)>,
+}
+
 impl Dispatcher<'_> {
     pub(super) fn dispatch(
         &mut self,
@@ -54,43 +70,20 @@ impl Dispatcher<'_> {
             (Err(_), Ok(KeyUse::Receipt(receipt))) => return Ok(receipt.outcome),
             (decider, known) => (decider?, known?),
         };
-        let version = self.log.version(&command.stream);
-        // In a log that can leave out the beginning of a stream, no event moves. So its receipts hold.
         if let KeyUse::Receipt(receipt) = &known
-            && self.log.stream_after(&command.stream, version, None).is_some()
+            && self.log.has_fixed_order()
         {
             return Ok(receipt.outcome.clone());
         }
-        let (skipped, stream) = self.events(decider, command, &known);
-        let row_reads = RowReads::default();
-        let context = Context {
-            stream: &command.stream,
-            time: self.now,
-            events: &stream,
-            skipped,
-            metadata: self.metadata,
-            log: Some(&*self.log),
-            row_reads: Some(&row_reads),
+        let Verdict { decision, version, mut last } = match self.decide(decider, command, known)? {
+            ControlFlow::Continue(verdict) => verdict,
+            ControlFlow::Break(first_outcome) => return Ok(first_outcome),
         };
-        if let Some(key) = key
-            && let Some(outcome) =
-                first_outcome(&*self.log, decider, key, command, &context, version, known)?
-        {
-            return Ok(outcome);
-        }
-        check_whole(&command.stream, &stream, version - skipped.min(version))?;
-        check_version(command, version)?;
-        let decision = decide(decider, &context, command);
-        if let Some(problem) = row_reads.failure() {
-            let command_type = command.command_type.clone();
-            return Err(DispatchError::Undecided { command_type, problem });
-        }
-        let mut last = stream.last().map(identity);
-        let outcome = match decision? {
+        let outcome = match decision {
             Err(reason) => Outcome::Rejected(RejectionReason::unseal(&reason)),
             Ok(drafts) => {
                 let own = drafts.iter().filter(|it| !it.is_outside(&command.stream)).count();
-                let positions = self.append(decider.source(), command, version, drafts)?;
+                let positions = self.append(decider.decider.source(), command, version, drafts)?;
                 last = positions.last().map(|last| (*last, self.epoch)).or(last);
                 Outcome::Accepted { positions, version: version + own as u64 }
             }
@@ -104,23 +97,49 @@ impl Dispatcher<'_> {
         Ok(outcome)
     }
 
-    /// Returns the events of the stream that a decision needs, after the number of those before.
-    fn events(
+    /// Asks the decider, or breaks with the first outcome of a repeated command.
+    fn decide(
         &self,
-        decider: &dyn AnyDecider,
-        Command { stream, idempotency_key, .. }: &Command,
-        known: &KeyUse,
-    ) -> (u64, Vec<Event<'_>>) {
-        // The receipt names the last event of the stream, so that one is always read.
-        let skipped = decider.folded(stream).saturating_sub(1);
-        if 0 < skipped && matches!(known, KeyUse::Nothing) {
-            let id = idempotency_key.as_deref().map(|key| keyed_id(key, 1));
-            let first = id.as_deref().map(|id| (decider.source(), id));
-            if let Some(events) = self.log.stream_after(stream, skipped, first) {
-                return (skipped, events);
-            }
+        RegisteredDecider { decider, states }: &RegisteredDecider,
+        command: &Command,
+        known: KeyUse,
+    ) -> Result<ControlFlow<Outcome, Verdict>, DispatchError> {
+        let stream = StoredStream::new(&*self.log, &command.stream);
+        let row_reads = RowReads::default();
+        let context = Context {
+            stream: &command.stream,
+            time: self.now,
+            events: &stream.events(),
+            metadata: self.metadata,
+            log: Some(&*self.log),
+            row_reads: Some(&row_reads),
+        };
+        if let Some(key) = &command.idempotency_key
+            && let Some(outcome) =
+                first_outcome(&*self.log, &**decider, key, command, &context, known)?
+        {
+            return Ok(ControlFlow::Break(outcome));
         }
-        (0, self.log.stream(stream))
+        let version = context.version();
+        stream.check_read()?;
+        check_version(command, version)?;
+        let is_long = LONG_STREAM <= version;
+        let mut state = is_long.then(|| states.borrow_mut().take(&context)).flatten();
+        let decision = decide(&**decider, &context, command, &mut state);
+        stream.check_read()?;
+        if let Some(state) = state.filter(|_| is_long) {
+            states.borrow_mut().insert(&context, state);
+        }
+        if let Some(problem) = row_reads.failure() {
+            let command_type = command.command_type.clone();
+            return Err(DispatchError::Undecided { command_type, problem });
+        }
+        let decision = decision?;
+        let has_events = decision.as_ref().is_ok_and(|drafts| !drafts.is_empty());
+        let needs_last = !has_events && self.receipts.is_some();
+        let last = needs_last.then(|| context.events.after(version.saturating_sub(1)));
+        let last = last.and_then(<[_]>::last).map(identity);
+        Ok(ControlFlow::Continue(Verdict { decision, version, last }))
     }
 
     /// Decides a command that was already sent. Events that are named after its key belong to it,
@@ -130,13 +149,12 @@ impl Dispatcher<'_> {
         deciders: &DeciderRegistry,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        let decider = decider_of(deciders, command)?;
-        let stream = self.log.stream(&command.stream);
-        let key = command.idempotency_key.as_deref();
-        match key.and_then(|key| outcome_of(decider, key, &stream)) {
-            Some((_, outcome)) => Ok(outcome),
-            None => self.dispatch(deciders, command),
-        }
+        let decider = &*decider_of(deciders, command)?.decider;
+        let known = command.idempotency_key.as_deref().and_then(|key| {
+            let named = self.log.events_named(&command.stream, decider.source(), key);
+            outcome_of(decider, key, &named.unwrap_or_else(|| self.log.stream(&command.stream)))
+        });
+        known.map_or_else(|| self.dispatch(deciders, command), Ok)
     }
 
     /// Looks up the receipt of a key or, without one, any event that is named after the key.
@@ -153,7 +171,7 @@ impl Dispatcher<'_> {
         let Some(receipt) = in_log.or_else(in_bus) else {
             let id = keyed_id(key, 1);
             let has_event =
-                deciders.values().any(|decider| self.log.has_event(decider.source(), &id));
+                deciders.values().any(|it| self.log.has_event(it.decider.source(), &id));
             return Ok(if has_event { KeyUse::Events } else { KeyUse::Nothing });
         };
         if !receipt.is_of(command) {
@@ -228,34 +246,48 @@ fn first_outcome(
     key: &str,
     command: &Command,
     context: &Context<'_>,
-    version: u64,
     known: KeyUse,
 ) -> Result<Option<Outcome>, DispatchError> {
-    let stream = context.events;
-    let is_its = match (outcome_of(decider, key, stream), known) {
+    let is_long = LONG_STREAM <= context.version();
+    let named = is_long.then(|| log.events_named(context.stream, decider.source(), key)).flatten();
+    let outcome = outcome_of(decider, key, named.as_deref().unwrap_or_else(|| context.events));
+    let is_its = match (outcome, known) {
         // Only the receipt has the events of other streams.
-        (Some((_, outcome)), KeyUse::Receipt(receipt)) => {
+        (Some(outcome), KeyUse::Receipt(receipt)) => {
             return Ok(Some(core::cmp::max_by_key(receipt.outcome, outcome, event_count)));
         }
         (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
         (None, KeyUse::Nothing) => return Ok(None),
-        (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
-            let (before, after) = stream.split_at(first);
+        (Some(outcome), KeyUse::Events | KeyUse::Nothing)
+            if let Some(named) = &named
+                && let Some(at) = named.iter().position(|event| is_named(event, decider, key))
+                && let Some(events) =
+                    &context.events.until(named[at].version.saturating_sub(1)) =>
+        {
+            let then = Context { events, ..*context };
+            is_cause(decider, key, command, &then, &named[at..])?.then_some(outcome)
+        }
+        (Some(outcome), KeyUse::Events | KeyUse::Nothing) => {
+            let first = context.events.iter().position(|event| is_named(event, decider, key));
+            let (before, after) = context.events.split_at(first.unwrap_or_default());
+            // The log reports that it could not be read.
+            let Some(first) = after.first() else { return Ok(None) };
             let is_cause_after = |events: &[Event<'_>]| {
+                let events = &StreamEvents::new(events);
                 is_cause(decider, key, command, &Context { events, ..*context }, after)
             };
-            let is_its = if let Some(seen) = log.stream_seen_by(&after[0]) {
+            let is_its = if let Some(seen) = log.stream_seen_by(first) {
                 // An event that its region had seen may since be replaced by the other region's equal one.
                 is_cause_after(&seen)? || is_cause_after(before)?
             } else {
-                check_whole(&command.stream, before, after[0].version.saturating_sub(1))?;
+                check_whole(&command.stream, before.len(), first.version.saturating_sub(1))?;
                 is_cause_after(before)?
             };
             is_its.then_some(outcome)
         }
         (None, KeyUse::Events) => {
             // The key's events may be among those of the stream that the log lacks.
-            check_whole(&command.stream, stream, version)?;
+            check_whole(&command.stream, context.events.len(), context.version())?;
             None
         }
     };
@@ -280,7 +312,7 @@ fn append_error(error: AppendError, key: Option<&str>) -> DispatchError {
 fn decider_of<'a>(
     deciders: &'a DeciderRegistry,
     command: &Command,
-) -> Result<&'a dyn AnyDecider, DispatchError> {
+) -> Result<&'a RegisteredDecider, DispatchError> {
     let decider = deciders.get(command.command_type.as_str()).map(|decider| &**decider);
     decider.ok_or_else(|| DispatchError::NoDecider { command_type: command.command_type.clone() })
 }
@@ -297,12 +329,13 @@ fn decide(
     decider: &dyn AnyDecider,
     context: &Context<'_>,
     Command { command_type, data, .. }: &Command,
+    state: &mut Option<FoldedState>,
 ) -> Result<DecisionAcross, DispatchError> {
     let data = Json::parse(data).map_err(|error| DispatchError::InvalidJson {
         command_type: command_type.clone(),
         error,
     })?;
-    catch_panic(|| decider.decide(context, command_type, data)).map_err(|panic| {
+    catch_panic(|| decider.decide_cached(context, command_type, data, state)).map_err(|panic| {
         let problem = format!("its decider {panic}");
         DispatchError::Undecided { command_type: command_type.clone(), problem }
     })?
@@ -313,18 +346,11 @@ fn is_named(event: &Event<'_>, decider: &dyn AnyDecider, key: &str) -> bool {
     event.source == decider.source() && is_event_of(key, &event.id)
 }
 
-/// Returns the outcome that the events named after a key stand for, with the index of the first of
-/// them in the stream.
-fn outcome_of(
-    decider: &dyn AnyDecider,
-    key: &str,
-    stream: &[Event<'_>],
-) -> Option<(usize, Outcome)> {
-    let first = stream.iter().position(|event| is_named(event, decider, key))?;
-    let events = || stream[first..].iter().filter(|event| is_named(event, decider, key));
-    let positions = events().map(|event| event.position).collect();
-    let version = events().last().map_or(0, |event| event.version);
-    Some((first, Outcome::Accepted { positions, version }))
+/// Returns the outcome that the events named after a key stand for.
+fn outcome_of(decider: &dyn AnyDecider, key: &str, events: &[Event<'_>]) -> Option<Outcome> {
+    let named = || events.iter().filter(|event| is_named(event, decider, key));
+    let version = named().next_back()?.version;
+    Some(Outcome::Accepted { positions: named().map(|event| event.position).collect(), version })
 }
 
 /// Returns true if the command would, in a context, cause the key's events, with the first of which
@@ -338,7 +364,7 @@ fn is_cause(
 ) -> Result<bool, DispatchError> {
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
     let then = Context { time, ..*context };
-    let decision = decide(decider, &then, command);
+    let decision = decide(decider, &then, command, &mut None);
     // The rows of that time are gone, so only the key identifies the command.
     if context.row_reads.is_some_and(|row_reads| row_reads.has_read.get()) {
         return Ok(true);
@@ -380,15 +406,6 @@ fn agree(one: Json<'_>, other: Json<'_>) -> bool {
         }
         _ => false,
     }
-}
-
-/// Checks that the log holds all events of a stream.
-fn check_whole(name: &str, stream: &[Event<'_>], expected: u64) -> Result<(), DispatchError> {
-    let found = stream.len() as u64;
-    if found == expected {
-        return Ok(());
-    }
-    Err(DispatchError::IncompleteStream { stream: name.into(), expected, found })
 }
 
 fn check_version(command: &Command, found: u64) -> Result<(), DispatchError> {

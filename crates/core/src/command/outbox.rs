@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use super::store::UserStore;
 use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Position, Timestamp, Upcaster};
-use read_set::{ReadSet, RecordingStore, StreamSummary};
+use read_set::{ReadSet, RecordingStore};
 
 /// The commands that a client has sent and that the server has not decided yet. They are also
 /// decided here, ahead of the server, and their events are shown at once: they stand at the end of
@@ -252,11 +252,10 @@ impl Outbox {
         self.note_upcasters(engine);
         let epoch = engine.log().epoch();
         let head = engine.head();
-        let stream = StreamSummary::of(engine.log(), &command.stream, Position::START).digest;
         let mut entry = UserStore::decide(engine, self.user(), |store| {
-            let mut store = RecordingStore::new(store);
+            let mut store = RecordingStore::new(store, &command.stream);
             let prediction = bus.predict(&mut store, epoch, now, command, self.identity.as_slice());
-            let read_set = prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
+            let read_set = prediction.as_ref().ok().and_then(|it| store.finish(it));
             let pending = Pending { command: command.clone(), now, prediction, until: None };
             PendingEntry { pending, read_set }
         });

@@ -66,7 +66,8 @@ impl<'a> Past<'a> {
 
     /// Returns the number of events that the log has of a stream up to the position.
     fn logged(&self, stream: &str) -> u64 {
-        let later = self.log.stream(stream).filter(|event| event.position > self.position);
+        let later =
+            self.log.stream_positions(stream).take_while(|position| self.position < *position);
         self.log.version(stream) - later.count() as u64
     }
 

@@ -25,7 +25,7 @@ impl CommandBus {
 
     /// Returns the source of the events of each command type.
     pub fn sources(&self) -> impl Iterator<Item = &str> {
-        self.deciders.values().map(|decider| decider.source())
+        self.deciders.values().map(|it| it.decider.source())
     }
 
     /// Returns the fields that a command of a type must have, in the order in which they are read.

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use super::{Draft, FoundRow, LookupError, Receipt, RowAnswer, RowRange};
+use super::{Draft, FoundRow, LookupError, Receipt, RowAnswer, RowRange, StreamMark};
 use crate::{
     AppendError, Breakage, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value,
 };
@@ -23,17 +23,31 @@ pub trait EventStore {
     /// Returns the events of a stream, in order.
     fn stream(&self, stream: &str) -> Vec<Event<'_>>;
 
-    /// Returns the events of a stream after a version. Returns none if the whole stream must be
-    /// read, as when the log has an event with the source and id of `first`. That is the name which
-    /// the first event of the command would get.
-    fn stream_after(
-        &self,
-        stream: &str,
-        version: u64,
-        first: Option<(&str, &str)>,
-    ) -> Option<Vec<Event<'_>>> {
-        let _ = (stream, version, first);
+    /// Returns the events of a stream after a version. Returns none if the whole stream must be read.
+    #[doc(hidden)]
+    fn stream_after(&self, _stream: &str, _version: u64) -> Option<Vec<Event<'_>>> {
         None
+    }
+
+    /// Returns at least those events of a stream and a source that are named after an idempotency key. Returns
+    /// none if the whole stream must be searched.
+    #[doc(hidden)]
+    fn events_named(&self, _stream: &str, _source: &str, _key: &str) -> Option<Vec<Event<'_>>> {
+        None
+    }
+
+    /// Returns a mark that changes whenever deciders would read other events up to a version. A log whose owner
+    /// [reports such changes](super::CommandBus::forget_after) may always return the same. Without a mark, no state
+    /// is cached.
+    #[doc(hidden)]
+    fn stream_mark(&self, _stream: &str, _version: u64) -> Option<StreamMark> {
+        None
+    }
+
+    /// Returns true if no event ever gets another position or version.
+    #[doc(hidden)]
+    fn has_fixed_order(&self) -> bool {
+        false
     }
 
     /// Returns the events that the stream of an event had where that event was written. None means
@@ -170,6 +184,18 @@ impl EventStore for Log {
         Self::stream(self, stream).collect()
     }
 
+    fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
+        Some(Self::stream_after(self, stream, version))
+    }
+
+    fn events_named(&self, stream: &str, _: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        Some(self.stream_events_named(stream, key))
+    }
+
+    fn stream_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
+        Self::stream_mark(self, stream, version)
+    }
+
     fn append_all(
         &mut self,
         epoch: Epoch,
@@ -210,6 +236,18 @@ impl EventStore for Engine {
 
     fn stream(&self, stream: &str) -> Vec<Event<'_>> {
         self.log().stream(stream).collect()
+    }
+
+    fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
+        Some(self.log().stream_after(stream, version))
+    }
+
+    fn events_named(&self, stream: &str, _: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        Some(self.log().stream_events_named(stream, key))
+    }
+
+    fn stream_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
+        self.upcast_mark(stream, version)
     }
 
     fn append_all(
@@ -271,6 +309,10 @@ impl<'a> UserStore<'a> {
         Self { engine, user, critical_views: None, has_read: Cell::new(false) }
     }
 
+    pub(super) const fn log(&self) -> &Log {
+        self.engine.log()
+    }
+
     pub(super) fn read_views(&self) -> &Engine {
         self.has_read.set(true);
         self.engine
@@ -307,6 +349,18 @@ impl EventStore for UserStore<'_> {
 
     fn stream(&self, stream: &str) -> Vec<Event<'_>> {
         self.engine.stream(stream)
+    }
+
+    fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
+        self.engine.stream_after(stream, version)
+    }
+
+    fn events_named(&self, stream: &str, source: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        self.engine.events_named(stream, source, key)
+    }
+
+    fn stream_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
+        self.engine.stream_mark(stream, version)
     }
 
     fn append_all(

@@ -1,4 +1,5 @@
 mod keys;
+mod states;
 mod user;
 
 use alloc::borrow::ToOwned as _;

@@ -418,6 +418,22 @@ impl FieldAutomaton {
         self.fields.iter().filter(|field| field.depth == 1).map(|field| &*field.name)
     }
 
+    /// Returns true if the text of an edge has a top-level field with this name.
+    pub(super) fn names_attribute(&self, edge: EdgeId, name: &str) -> bool {
+        self.edge(edge).members.iter().any(|member| self.is_attribute(*member, name))
+    }
+
+    /// Returns true if the value after an edge is that of the top-level field with this name.
+    pub(super) fn leads_to_attribute(&self, edge: EdgeId, name: &str) -> bool {
+        let last = self.edge(edge).members.last();
+        self.state_after(edge).is_some() && last.is_some_and(|it| self.is_attribute(*it, name))
+    }
+
+    fn is_attribute(&self, field: FieldId, name: &str) -> bool {
+        let field = self.field(field);
+        field.depth == 1 && *field.name == *name
+    }
+
     /// Returns the format of an edge that starts a record.
     pub(super) fn format_started_by(&self, edge: EdgeId) -> Option<&RecordFormat> {
         let field = self.field(self.edge(edge).from / 2);

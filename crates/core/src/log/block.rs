@@ -289,6 +289,16 @@ pub(super) struct EnvelopeValues {
     pub(super) sequence: Option<u64>,
 }
 
+/// The place of a top-level field of an event.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum AttributePlace {
+    Absent,
+    /// It has the value with this offset.
+    Value(usize),
+    /// Only the assembled record can tell.
+    InRecord,
+}
+
 /// An event where it lies in its block.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BlockEvent<'a> {
@@ -362,6 +372,23 @@ impl<'a> BlockEvent<'a> {
 
     pub(super) fn time_format(self, automaton: &FieldAutomaton) -> TimeFormat {
         automaton.format(self.layout.envelope.format).map(|format| format.times).unwrap_or_default()
+    }
+
+    /// Finds a top-level field. It has the same place in all events of one layout.
+    pub(super) fn find_attribute(self, automaton: &FieldAutomaton, name: &str) -> AttributePlace {
+        if self.layout.is_whole() {
+            return AttributePlace::InRecord;
+        }
+        let edges = self.edges();
+        match edges.iter().rposition(|edge| automaton.names_attribute(*edge, name)) {
+            Some(at) if automaton.leads_to_attribute(edges[at], name) => AttributePlace::Value(at),
+            Some(_) => AttributePlace::InRecord,
+            None => AttributePlace::Absent,
+        }
+    }
+
+    pub(super) fn value(self, offset: usize) -> FieldValue<'a> {
+        self.block.read(self.values[offset])
     }
 
     /// Appends the record as it came. Returns the range of the data there, which is empty without data.

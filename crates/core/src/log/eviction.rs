@@ -8,6 +8,7 @@ use core::ops::Range;
 
 use super::kinds::split_input;
 use super::segment_list::SegmentLocation;
+use super::stream_index::LazyIndexes;
 use super::time_search::TimeBlocks;
 use super::{
     DedupWindow, EnvelopePaths, EnvelopeRole, ExampleRecord, Log, NameTable, index_of, input_with,
@@ -75,6 +76,7 @@ impl Log {
         self.is_window = true;
         self.earlier = None;
         self.time_blocks = TimeBlocks::default();
+        self.indexes = LazyIndexes::default();
 
         let old = core::mem::take(&mut self.subjects);
         let mut latest = PagedList::default();

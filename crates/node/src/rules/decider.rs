@@ -101,10 +101,8 @@ impl LoadedModule {
             self.kept.remove(&key);
         }
         let mut folded = self.kept.get(&key).version;
-        let lacking = usize::try_from(version - folded).ok();
-        let first = lacking.and_then(|lacking| context.events.len().checked_sub(lacking));
-        let first = first.ok_or_else(|| undecided(command_type, "a kept state is lost".into()))?;
-        let mut events = &context.events[first..];
+        let mut events = context.events_after(folded)?;
+        let last = events.last().map_or(self.kept.get(&key).position, |event| event.position);
         while FEW_EVENTS < events.len() as u64 {
             let count = self.fold(decider, command_type, context, events)?;
             events = &events[count..];
@@ -114,8 +112,8 @@ impl LoadedModule {
         let mut call = host_call(decider, folded, context, events)?;
         call.command = Some((command_json(context, command_type, data), may_keep));
         let reply = self.call(call, command_type, context)?;
-        if let (true, Some(last)) = (reply.starts_with('+'), context.events.last()) {
-            self.keep(key, LastFoldedEvent { version, position: last.position });
+        if reply.starts_with('+') {
+            self.keep(key, LastFoldedEvent { version, position: last });
         }
         read_decision(command_type, reply.get(1..).unwrap_or_default(), &mut self.issues)
     }
@@ -314,10 +312,5 @@ impl AnyDecider for AppDecider {
     fn is_also_from_users(&self, command_type: &str) -> bool {
         let loaded = self.loaded.borrow();
         loaded.description.commands().any(|it| it.is_also_from_users && it.name == command_type)
-    }
-
-    fn folded(&self, stream: &str) -> u64 {
-        let loaded = self.loaded.borrow();
-        if loaded.keeps_states { loaded.kept.get(&key_of(self.index, stream)).version } else { 0 }
     }
 }

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use everview_core::command::{
     Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError, Outcome, Receipt,
-    RowAnswer, RowRange, StoreError,
+    RowAnswer, RowRange, StoreError, StreamMark,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
@@ -413,16 +413,25 @@ impl EventStore for DecisionLog<'_> {
         self.events(stream, 0)
     }
 
-    fn stream_after(
-        &self,
-        stream: &str,
-        version: u64,
-        first: Option<(&str, &str)>,
-    ) -> Option<Vec<Event<'_>>> {
-        // A late event of another region may belong before those that are left out.
-        let is_whole =
-            self.region.is_some() || first.is_some_and(|(source, id)| self.has(source, id));
-        (!is_whole).then(|| self.events(stream, version))
+    fn has_fixed_order(&self) -> bool {
+        // A late event of another region may belong before others.
+        self.region.is_none()
+    }
+
+    fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
+        self.has_fixed_order().then(|| self.events(stream, version))
+    }
+
+    fn events_named(&self, _: &str, source: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        let has_none = self.has_fixed_order() && !self.has(source, &format!("command/{key}/1"));
+        has_none.then(Vec::new)
+    }
+
+    /// The position only has to tell a state with events of the group from one that has none.
+    fn stream_mark(&self, stream: &str, _: u64) -> Option<StreamMark> {
+        let LogAndGroup { log, group, .. } = &*self.log_and_group.borrow();
+        let position = group.stream(stream).last().map_or_else(|| log.head(), |(last, _)| last);
+        self.has_fixed_order().then(|| StreamMark { position, ..StreamMark::default() })
     }
 
     fn stream_seen_by(&self, event: &Event<'_>) -> Option<Vec<Event<'_>>> {

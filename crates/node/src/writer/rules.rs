@@ -157,9 +157,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             if events.is_empty() {
                 break;
             }
-            let mut context = Context::new(stream, clock::now()).with_views(&self.views.upcasters);
-            context.events = &events;
-            self.rules.fold(command_type, &context)?;
+            let context = Context::new(stream, clock::now()).with_views(&self.views.upcasters);
+            self.rules.fold(command_type, &context, &events)?;
         }
         Ok(())
     }

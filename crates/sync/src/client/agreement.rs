@@ -158,7 +158,7 @@ impl Client {
     /// while its views are at the last event of the server, and show no predictions.
     pub fn compare(&mut self, engine: &Engine) {
         if self.has_backend() {
-            return self.index_some_keys(engine.log());
+            return engine.log().index_keys(super::backend::INDEX_STEP_EVENTS);
         }
         self.check_own_views(engine);
         self.note_upcasters(engine);

@@ -32,9 +32,8 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::{format, vec};
 
-use everview_core::{Command, Log, Timestamp};
+use everview_core::{Command, Log, Outcome, Position, Timestamp};
 
-use super::command_keys::KeyIndex;
 use super::command_queue::is_command;
 use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose};
 use super::{Client, ClientInput, FeedPace, Phase, Status, Target};
@@ -56,7 +55,7 @@ const PUSH_RUN_MS: i64 = 500;
 const MAX_LISTEN_BACKOFF_MS: i64 = 10_000;
 
 /// The number of events whose keys are indexed in one step, so that the first command need not wait for that.
-const INDEX_STEP_EVENTS: usize = 8_192;
+pub(super) const INDEX_STEP_EVENTS: usize = 8_192;
 
 /// A call of the backend for the driver to make. [`ClientOutput::Abort`](super::ClientOutput::Abort) ends it early, and
 /// [`ClientInput::End`] reports that it has failed.
@@ -158,7 +157,6 @@ pub(super) struct BackendState {
     /// the last step. A step may take long to predict a queue, so a turn counts from the next one.
     turn_begun: i64,
     is_turn_new: bool,
-    pub(super) keys: KeyIndex,
     /// The reason for the last reload that the backend has not announced.
     pub(super) notice: Option<String>,
     /// The reason why a page with events was refused, until a catch-up succeeds.
@@ -171,6 +169,17 @@ pub(super) struct BackendState {
 struct RetryState {
     failures: usize,
     due: i64,
+}
+
+/// Returns the outcome of a command, if events up to a position have its key as their `commandKey`. An id is no
+/// proof: it may equal a key by chance, and the command would then never be sent.
+pub(super) fn logged_outcome(log: &Log, command: &Command, last: Position) -> Option<Outcome> {
+    let mut events = log.events_with_key(command.idempotency_key.as_ref()?, last);
+    events.retain(|event| event.command_key().is_some());
+    let last_own = events.iter().rfind(|event| event.subject == command.stream);
+    let version = last_own.map_or_else(|| log.version(&command.stream), |event| event.version);
+    let positions = events.iter().map(|event| event.position).collect();
+    (!events.is_empty()).then_some(Outcome::Accepted { positions, version })
 }
 
 const fn is_pull(purpose: RequestPurpose) -> bool {
@@ -249,17 +258,8 @@ impl Client {
 
     /// Returns true if the log of a backend has events with the key of a command. Such a command is sent, since only
     /// the backend can tell a repeat from another command, but it is not to be shown.
-    pub fn is_key_logged(&mut self, command: &Command, log: &Log) -> bool {
-        self.has_backend() && {
-            self.backend.keys.extend(log, self.position(), usize::MAX);
-            self.backend.keys.outcome(log, command).is_some()
-        }
-    }
-
-    pub(super) fn index_some_keys(&mut self, log: &Log) {
-        if self.phase == Phase::Following {
-            self.backend.keys.extend(log, self.position(), INDEX_STEP_EVENTS);
-        }
+    pub fn is_key_logged(&self, command: &Command, log: &Log) -> bool {
+        self.has_backend() && logged_outcome(log, command, self.position()).is_some()
     }
 
     pub(super) fn backend_status(&self) -> Status {

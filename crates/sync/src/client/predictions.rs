@@ -8,6 +8,7 @@
 mod by_content;
 
 use alloc::borrow::Cow;
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -25,7 +26,6 @@ use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
 use super::Identity;
-use super::command_keys::{KeyIndex, command_key};
 use crate::wire::{own_key, transaction};
 
 /// The type of the commands whose data is the events that are expected.
@@ -85,8 +85,6 @@ pub struct Predictions {
     tag: Option<String>,
     /// True if a command has left the queue for a stage in which it needs the list of its predicted events.
     lacks_events: bool,
-    /// The keys in the log, once a command has been posted.
-    keys: KeyIndex,
 }
 
 #[derive(Debug)]
@@ -99,9 +97,9 @@ struct ShownPrediction {
     /// The last confirmed position before it was shown.
     after: Position,
     /// The predicted events that no event has replaced. A queued command has no such list.
-    events: Vec<PredictedEvent>,
+    events: VecDeque<PredictedEvent>,
     /// The stream of the command, and all that events were ever predicted for.
-    streams: Vec<String>,
+    streams: HashSet<String, FixedState>,
     /// True if the outbox does not know yet that one was replaced.
     is_changed: bool,
     /// True if an event has come that may have been its own.
@@ -144,8 +142,8 @@ impl Predictions {
         let named = self.named(&key);
         if stage != CommandStage::Queued {
             let log = ahead.engine.log();
-            self.keys.extend(log, ahead.outbox.position(), usize::MAX);
-            let is_logged = |key: &str| !self.keys.events(log, key).is_empty();
+            let confirmed = ahead.outbox.position();
+            let is_logged = |key: &str| !log.events_with_key(key, confirmed).is_empty();
             if is_logged(&key) || named != key && is_logged(&named) {
                 return None;
             }
@@ -166,12 +164,12 @@ impl Predictions {
         }
         self.seen = ahead.outbox.position();
         let after = self.seen;
-        let events = Vec::new();
+        let events = VecDeque::new();
         let is_changed = false;
         let has_candidate = false;
         self.shown.push(ShownPrediction {
             key,
-            streams: vec![command.stream.clone()],
+            streams: HashSet::from_iter([command.stream.clone()]),
             command,
             now,
             stage,
@@ -183,9 +181,11 @@ impl Predictions {
         let at = self.shown.len() - 1;
         self.read_outbox(ahead, at);
         // A node's events are in the predicted streams, so its followers need no index of the log.
-        let streams = self.shown.get(at).map_or(&[][..], |shown| &shown.streams);
-        let is_own = |event: Event<'_>| event.position <= after && is_named(&event.id, &named);
-        if streams.iter().any(|stream| ahead.engine.log().stream(stream).any(is_own)) {
+        let log = ahead.engine.log();
+        let has_own = |stream: &String| {
+            log.stream_events_named(stream, &named).iter().any(|event| event.position <= after)
+        };
+        if self.shown.get(at).is_some_and(|shown| shown.streams.iter().any(has_own)) {
             self.shown[at].stage = CommandStage::Done;
             self.settle(ahead);
         }
@@ -227,7 +227,6 @@ impl Predictions {
     pub fn settle(&mut self, ahead: &mut Ahead<'_>) {
         let confirmed = ahead.outbox.position();
         let seen = core::mem::replace(&mut self.seen, confirmed);
-        self.keys.truncate(confirmed);
         if self.shown.is_empty() {
             return;
         }
@@ -274,11 +273,10 @@ impl Predictions {
             return;
         }
         // Events of other streams double no prediction, so they need not be unpacked.
-        let code = |stream: &String| log.stream_code(log.stream(stream).next()?.position);
-        let codes: Vec<u32> =
-            self.shown.iter().flat_map(|it| &it.streams).filter_map(code).collect();
+        let mut streams = HashSet::<String, FixedState>::default();
+        streams.extend(self.shown.iter().flat_map(|it| &it.streams).cloned());
         for position in (seen.max(log.base()).get() + 1..=last.get()).map(Position::new) {
-            if log.stream_code(position).is_some_and(|code| codes.contains(&code))
+            if log.stream_at(position).is_some_and(|stream| streams.contains(stream))
                 && let Some(event) = log.get(position)
             {
                 self.place(&event);
@@ -288,7 +286,7 @@ impl Predictions {
 
     /// Gives an event to the command that it belongs to, if there is one.
     fn place(&mut self, event: &Event<'_>) {
-        let attribute = command_key(event);
+        let attribute = event.command_key();
         let is_numbered = event.id.starts_with("command/");
         let is_whole = attribute.is_some() || is_numbered && transaction::is_marked(&event.raw);
         let has_its_key = |shown: &ShownPrediction| {
@@ -340,8 +338,8 @@ impl Predictions {
             if let Ok(Outcome::Accepted { positions, .. }) = &pending.prediction {
                 let log = ahead.engine.log();
                 for stream in positions.iter().filter_map(|position| log.stream_at(*position)) {
-                    if !shown.streams.iter().any(|known| known == stream) {
-                        shown.streams.push(stream.into());
+                    if !shown.streams.contains(stream) {
+                        shown.streams.insert(stream.into());
                     }
                 }
                 // A node's events are matched by their ids alone, so those of a long queue need not be unpacked.
@@ -351,7 +349,7 @@ impl Predictions {
                 for event in positions.iter().filter_map(|position| log.get(*position)) {
                     let event_type = String::from(event.event_type).into();
                     let draft = Draft { event_type, data: event.data.into_owned() };
-                    shown.events.push(PredictedEvent { stream: event.subject.into(), draft });
+                    shown.events.push_back(PredictedEvent { stream: event.subject.into(), draft });
                 }
             }
         }
@@ -359,9 +357,9 @@ impl Predictions {
 }
 
 impl ShownPrediction {
-    /// Returns true if an event is in one of its streams.
+    /// Returns true if an event [may belong](is_in) to one of its streams.
     fn is_near(&self, event: &Event<'_>) -> bool {
-        self.streams.iter().any(|stream| is_in(event, stream))
+        event.subject == event.source || self.streams.contains(event.subject)
     }
 
     fn pending_key(&self) -> &str {

@@ -3,24 +3,33 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::cell::RefCell;
-
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
+use core::cell::{Cell, RefCell};
 
 use crate::command::store::UserStore;
 use crate::command::{
     Draft, EventStore, FoundRow, LookupError, Outcome, Receipt, RowAnswer, RowRange, StoreError,
+    StreamMark,
 };
-use crate::{Digest, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
+use crate::{Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
 /// The inputs of a decision, and its events.
 #[derive(Debug, Clone)]
 pub(super) struct ReadSet {
-    /// The [`StreamSummary::digest`] before the command.
-    pub(super) stream: Digest,
+    /// The version of the stream before the command.
+    version: u64,
+    /// The content of the stream's mark there, if the decision has read any events or a cached state.
+    content: Option<u64>,
     pub(super) lookups: Vec<RowLookup>,
     pub(super) events: Vec<NewEvent>,
+}
+
+impl ReadSet {
+    /// Returns true if the stream is the same for the decision. The ids and times of its events may differ, as when a
+    /// server has confirmed them.
+    pub(super) fn has_same_stream(&self, log: &Log, stream: &str) -> bool {
+        let content = || log.stream_mark(stream, self.version).map(|mark| mark.content);
+        self.version == log.version(stream) && (self.content.is_none() || self.content == content())
+    }
 }
 
 /// A lookup by a decider, with its result.
@@ -48,74 +57,38 @@ impl RowLookup {
     }
 }
 
-/// The events of a stream, as far as predictions depend on them.
-pub(super) struct StreamSummary {
-    /// It leaves out the ids and times of commands' events, so it stays when a server confirms a prediction.
-    pub(super) digest: Digest,
-    /// The source and the outcome of each confirmed command, by its key.
-    pub(super) outcomes: HashMap<String, (String, Outcome), FixedState>,
-}
-
-impl StreamSummary {
-    /// Reads a stream. It finds the outcomes up to `confirmed`.
-    pub(super) fn of(log: &Log, stream: &str, confirmed: Position) -> Self {
-        let mut events = log.stream(stream).peekable();
-        let missing = events.peek().map_or(log.version(stream), |it| it.version.saturating_sub(1));
-        let mut summary =
-            Self { digest: Digest::from_u128(missing.into()), outcomes: HashMap::default() };
-        for event in events {
-            let Some((key, _)) =
-                event.id.strip_prefix("command/").and_then(|it| it.rsplit_once('/'))
-            else {
-                summary.add(event.event_type, &event.raw, None);
-                continue;
-            };
-            summary.add(event.event_type, &event.data, event.caused_by().as_deref());
-            if event.position <= confirmed {
-                summary.note_outcome(key, &event);
-            }
-        }
-        summary
-    }
-
-    pub(super) fn add(&mut self, event_type: &str, data: &str, user: Option<&str>) {
-        let before = self.digest.to_u128().to_le_bytes();
-        let parts =
-            [&before, event_type.as_bytes(), data.as_bytes(), user.unwrap_or("").as_bytes()];
-        // No text has this byte.
-        self.digest = Digest::of(&parts.join(&0xff));
-    }
-
-    fn note_outcome(&mut self, key: &str, event: &Event<'_>) {
-        let first =
-            || (event.source.into(), Outcome::Accepted { positions: Vec::new(), version: 0 });
-        if let (source, Outcome::Accepted { positions, version }) =
-            self.outcomes.entry(key.into()).or_insert_with(first)
-            && source == event.source
-        {
-            positions.push(event.position);
-            *version = event.version;
-        }
-    }
-}
-
 /// A store that records the read set of a decision.
 pub(super) struct RecordingStore<'a, 'e> {
     store: &'a mut UserStore<'e>,
+    stream: &'a str,
+    version: u64,
+    has_read_stream: Cell<bool>,
     lookups: RefCell<Vec<RowLookup>>,
     /// None until the decider has accepted the command.
     events: Option<Vec<NewEvent>>,
 }
 
 impl<'a, 'e> RecordingStore<'a, 'e> {
-    pub(super) fn new(store: &'a mut UserStore<'e>) -> Self {
-        Self { store, lookups: RefCell::default(), events: None }
+    /// Creates the store for a command of a stream.
+    pub(super) fn new(store: &'a mut UserStore<'e>, stream: &'a str) -> Self {
+        let version = store.version(stream);
+        let has_read_stream = Cell::new(false);
+        Self { store, stream, version, has_read_stream, lookups: RefCell::default(), events: None }
     }
 
     /// Returns the read set of an outcome, unless it comes from events that the log had before.
-    pub(super) fn finish(self, stream: Digest, outcome: &Outcome) -> Option<ReadSet> {
+    pub(super) fn finish(self, outcome: &Outcome) -> Option<ReadSet> {
         let events = if let Outcome::Rejected(_) = outcome { Vec::new() } else { self.events? };
-        Some(ReadSet { stream, lookups: self.lookups.into_inner(), events })
+        let mut content = None;
+        if self.has_read_stream.get() {
+            content = Some(self.store.log().stream_mark(self.stream, self.version)?.content);
+        }
+        Some(ReadSet { version: self.version, content, lookups: self.lookups.into_inner(), events })
+    }
+
+    fn read_stream(&self) -> &UserStore<'e> {
+        self.has_read_stream.set(true);
+        self.store
     }
 }
 
@@ -129,7 +102,19 @@ impl EventStore for RecordingStore<'_, '_> {
     }
 
     fn stream(&self, stream: &str) -> Vec<Event<'_>> {
-        self.store.stream(stream)
+        self.read_stream().stream(stream)
+    }
+
+    fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
+        self.read_stream().stream_after(stream, version)
+    }
+
+    fn events_named(&self, stream: &str, source: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        self.store.events_named(stream, source, key)
+    }
+
+    fn stream_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
+        self.read_stream().stream_mark(stream, version)
     }
 
     fn append_all(

@@ -1,15 +1,12 @@
 //! Puts the pending commands back behind the confirmed events.
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
-
-use super::read_set::{RecordingStore, RowLookup, StreamSummary};
+use super::read_set::{RecordingStore, RowLookup};
 use super::{Outbox, Pending, PendingEntry};
+use crate::command::is_event_of;
 use crate::command::store::UserStore;
-use crate::{CommandBus, Digest, Engine, Outcome};
+use crate::{CommandBus, Engine, Log, Outcome};
 
 /// When the events of pending commands are folded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,17 +41,13 @@ impl Outbox {
         folding: Folding,
     ) -> Vec<Pending> {
         let playhead = Some(engine.position()).filter(|it| *it < engine.head());
-        let mut streams = HashMap::<String, StreamSummary, FixedState>::default();
         let mut confirmed = Vec::new();
         if self.entries.iter().any(|entry| !entry.lookups().is_empty()) {
             engine.seek(engine.head());
         }
         let mut unfolded_types = Vec::new();
         for mut entry in core::mem::take(&mut self.entries) {
-            let name = &entry.pending.command.stream;
-            let read = || StreamSummary::of(engine.log(), name, self.position);
-            let stream = streams.entry(name.clone()).or_insert_with(read);
-            if self.confirm(&mut entry.pending, stream, bus) {
+            if self.confirm(&mut entry.pending, engine.log(), bus) {
                 confirmed.push(entry.pending);
                 continue;
             }
@@ -63,10 +56,10 @@ impl Outbox {
                 engine.seek(head);
                 unfolded_types.clear();
             }
-            if let Some(outcome) = self.repeat(&entry, stream.digest, engine) {
+            if let Some(outcome) = self.repeat(&entry, engine) {
                 entry.pending.prediction = Ok(outcome);
             } else {
-                self.decide_again(&mut entry, stream.digest, engine, bus);
+                self.decide_again(&mut entry, engine, bus);
             }
             if folding == Folding::EachCommand {
                 engine.seek(engine.head());
@@ -75,9 +68,6 @@ impl Outbox {
             for event in entry.read_set.iter().flat_map(|read_set| &read_set.events) {
                 if !unfolded_types.contains(&event.event_type) {
                     unfolded_types.push(event.event_type.clone());
-                }
-                if let Some(stream) = streams.get_mut(&event.subject) {
-                    stream.add(&event.event_type, &event.data, self.user());
                 }
             }
             if self.is_confirmed(&entry.pending) {
@@ -91,23 +81,29 @@ impl Outbox {
     }
 
     /// Returns true if the log has the events of a command, and gives it their outcome.
-    fn confirm(&self, pending: &mut Pending, stream: &mut StreamSummary, bus: &CommandBus) -> bool {
+    fn confirm(&self, pending: &mut Pending, log: &Log, bus: &CommandBus) -> bool {
         if pending.until.is_some_and(|until| until <= self.position) {
             return true;
         }
+        let Some(decider) = bus.decider(&pending.command.command_type) else { return false };
         let key = [&self.key_prefix, pending.key()].concat();
-        let Some((source, outcome)) = stream.outcomes.remove(&key) else { return false };
-        let decider = bus.deciders.get(pending.command.command_type.as_str());
-        let is_own = decider.is_some_and(|decider| decider.source() == source);
-        if is_own {
-            pending.prediction = Ok(outcome);
-        }
-        is_own
+        let mut events = log.stream_events_named(&pending.command.stream, &key);
+        events.retain(|it| {
+            it.position <= self.position
+                && it.source == decider.source()
+                && is_event_of(&key, &it.id)
+        });
+        let Some(version) = events.last().map(|event| event.version) else { return false };
+        let positions = events.iter().map(|event| event.position).collect();
+        pending.prediction = Ok(Outcome::Accepted { positions, version });
+        true
     }
 
     /// Appends the events of the last decision, unless its read set has changed.
-    fn repeat(&self, entry: &PendingEntry, stream: Digest, engine: &mut Engine) -> Option<Outcome> {
-        let read_set = entry.read_set.as_ref().filter(|read_set| read_set.stream == stream)?;
+    fn repeat(&self, entry: &PendingEntry, engine: &mut Engine) -> Option<Outcome> {
+        let stream = &entry.pending.command.stream;
+        let read_set =
+            entry.read_set.as_ref().filter(|it| it.has_same_stream(engine.log(), stream))?;
         let mut outcome = entry.pending.prediction.clone().ok()?;
         let head = engine.head();
         if !read_set.lookups.iter().all(|lookup| lookup.has_same_result(engine)) {
@@ -129,7 +125,6 @@ impl Outbox {
     fn decide_again(
         &self,
         PendingEntry { pending, read_set }: &mut PendingEntry,
-        stream: Digest,
         engine: &mut Engine,
         bus: &CommandBus,
     ) {
@@ -138,7 +133,7 @@ impl Outbox {
         }
         let epoch = engine.log().epoch();
         UserStore::decide(engine, self.user(), |store| {
-            let mut store = RecordingStore::new(store);
+            let mut store = RecordingStore::new(store, &pending.command.stream);
             pending.prediction = bus.decide_again(
                 &mut store,
                 epoch,
@@ -146,7 +141,7 @@ impl Outbox {
                 &pending.command,
                 self.identity.as_slice(),
             );
-            *read_set = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
+            *read_set = pending.prediction.as_ref().ok().and_then(|it| store.finish(it));
         });
     }
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use crate::dataflow::KeyLayout;
 use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet, ViewState};
 use crate::lineage::{Flow, Lineage, Origins, ViewLineage};
-use crate::log::DedupWindow;
+use crate::log::{DedupWindow, StreamMark};
 use crate::table::{EventTimeClock, Slot};
 use crate::upcast::UpcastEvent;
 use crate::{DefineError, Epoch, EvaluateError, Event, Key, Log, Position, UpcastError, Value};
@@ -107,6 +107,16 @@ impl Engine {
         event: &Event<'_>,
     ) -> Result<Option<UpcastEvent>, UpcastError> {
         self.views.upcasters.upcast(event)
+    }
+
+    /// Returns the mark of a stream as deciders read it, which is after the upcasters.
+    pub(crate) fn upcast_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
+        let mark = self.log.stream_mark(stream, version)?;
+        let upcasters = &self.views.upcasters;
+        let records = mark.records ^ upcasters.identity;
+        // An upcaster can read all of a record.
+        let content = if upcasters.is_empty() { mark.content } else { records };
+        Some(StreamMark { content, records, ..mark })
     }
 
     /// Returns the types that upcasters may give events of a type in the end.

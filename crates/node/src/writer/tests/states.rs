@@ -1,9 +1,10 @@
 //! Cached states and stored receipts spare the writer the events of long streams, and change no outcome.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use everview_core::Rng;
-use everview_core::command::{Context, Decider, Message, MessageError};
+use everview_core::command::{AnyDecider, Context, Decider, DecisionAcross, Message, MessageError};
 
 use super::*;
 
@@ -25,7 +26,7 @@ impl Message for Amount {
     }
 }
 
-/// An account that names its balance when it refuses. It counts the events that it was given.
+/// An account that names its balance when it refuses. It counts the events that it has folded.
 #[derive(Default)]
 struct Account(Arc<AtomicU64>);
 
@@ -38,21 +39,34 @@ impl Decider for Account {
     const SOURCE: &'static str = "/bank";
 
     fn evolve(&self, balance: &mut i64, event: &Amount) {
+        self.0.fetch_add(1, Ordering::Relaxed);
         *balance += event.0;
     }
 
     fn decide(&self, balance: &i64, command: Amount) -> Result<Vec<Amount>, i64> {
         if balance + command.0 < 0 { Err(*balance) } else { Ok(vec![command]) }
     }
+}
 
-    fn decide_with(
+/// The same account, whose state the bus cannot cache.
+struct Uncached(Account);
+
+impl AnyDecider for Uncached {
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        self.0.command_types()
+    }
+
+    fn source(&self) -> &str {
+        self.0.source()
+    }
+
+    fn decide(
         &self,
-        balance: &i64,
-        command: Amount,
         context: &Context<'_>,
-    ) -> Result<Vec<Amount>, i64> {
-        self.0.fetch_add(context.events.len() as u64, Ordering::Relaxed);
-        Decider::decide(self, balance, command)
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        AnyDecider::decide(&self.0, context, command_type, data)
     }
 }
 
@@ -71,18 +85,18 @@ fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> AppendReq
 }
 
 #[tokio::test]
-async fn a_cached_decider_gets_only_the_new_events_of_a_long_stream() {
+async fn a_decider_folds_only_the_new_events_of_a_long_stream() {
     let folder = tempfile::tempdir().unwrap();
     let account = Account::default();
     let given = Arc::clone(&account.0);
-    let test = start_with(folder.path(), |bus| bus.register(account.cached()).unwrap());
+    let test = start_with(folder.path(), |bus| bus.register(account).unwrap());
     test.writer.append(deposits(0, 1_000, "a", "Amount")).await.unwrap();
 
     for number in 0..10 {
         test.writer.dispatch(command("Amount", "a", "-1", &number.to_string())).await.unwrap();
     }
 
-    assert_eq!(given.load(Ordering::Relaxed), 1_000 + 9 * 2);
+    assert_eq!(given.load(Ordering::Relaxed), 1_000 + 9);
 }
 
 /// Returns the outcomes of seeded commands, while groups fail and upcasters come and go.
@@ -91,9 +105,9 @@ async fn outcomes(seed: u64, is_cached: bool) -> Vec<Option<Outcome>> {
     let TestWriter { writer, disk, published: _published, .. } =
         start_with(folder.path(), move |bus| {
             if is_cached {
-                bus.register(Account::default().cached()).unwrap();
-            } else {
                 bus.register(Account::default()).unwrap();
+            } else {
+                bus.register(Uncached(Account::default())).unwrap();
             }
         });
     let mut rng = Rng::new(seed);

@@ -164,16 +164,14 @@ impl AnyDecider for Keeping {
     fn source(&self) -> &'static str {
         "/old"
     }
-    fn folded(&self, _: &str) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
     fn decide(
         &self,
         context: &Context<'_>,
         _: &str,
         _: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let got = context.events;
+        let kept = self.0.load(Ordering::Relaxed).min(context.version());
+        let got = context.events_after(kept.saturating_sub(1))?;
         let first = got[0].version;
         let last = got[got.len() - 1].version;
         self.0.store(last, Ordering::Relaxed);

@@ -271,7 +271,6 @@ impl Client {
         backend.tail = LogTail::default();
         backend.catch_up = None;
         backend.is_live = false;
-        backend.keys.truncate(Position::START);
     }
 }
 

@@ -3,10 +3,10 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use everview_core::command::KEY_ATTRIBUTE;
 use everview_core::json::{Json, JsonError, quote};
 use everview_core::{NewEvent, RefuseReason};
 
-use crate::client::command_keys::KEY_ATTRIBUTE;
 use crate::client::pending_request::text_at;
 
 /// The number of characters that an error quotes of what it has found.

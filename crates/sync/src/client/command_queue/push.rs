@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use everview_core::{Command, Log, Outcome, Position};
 
 use super::{CommandQueue, QueuedCommand};
-use crate::client::command_keys::KeyIndex;
+use crate::client::backend::logged_outcome;
 use crate::client::{Client, ClientOutput, PushOutcome};
 
 impl CommandQueue {
@@ -25,8 +25,8 @@ impl CommandQueue {
 impl QueuedCommand {
     /// Returns its outcome, if the log is known to have its events. Before the end of a catch-up, only its key
     /// shows that.
-    fn confirmation(&self, log: &Log, keys: &KeyIndex, has_caught_up: bool) -> Option<Outcome> {
-        let by_key = || keys.outcome(log, self.command.as_ref()?);
+    fn confirmation(&self, log: &Log, has_caught_up: bool) -> Option<Outcome> {
+        let by_key = || logged_outcome(log, self.command.as_ref()?, log.head());
         if self.precedes_catch_up {
             let version = self.command.as_ref().map_or(0, |it| log.version(&it.stream));
             let accepted = Outcome::Accepted { positions: Vec::new(), version };
@@ -75,13 +75,10 @@ impl Client {
     /// Confirms commands after a catch-up or a part of one: those that were accepted before it began,
     /// and those whose keys have come since their push.
     pub(in crate::client) fn confirm_pushed(&mut self, log: &Log) {
-        if !self.queue.all.is_empty() {
-            self.backend.keys.extend(log, log.head(), usize::MAX);
-        }
         let current = self.queue.current().map(|it| it.ticket);
         let mut at = 0;
         while let Some(queued) = self.queue.all.get(at) {
-            match queued.confirmation(log, &self.backend.keys, self.backend.is_live) {
+            match queued.confirmation(log, self.backend.is_live) {
                 Some(outcome) => self.decide_at(at, outcome),
                 None => at += 1,
             }

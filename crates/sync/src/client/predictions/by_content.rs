@@ -30,9 +30,7 @@ impl ShownPrediction {
     pub(super) fn replace_closest(&mut self, event: &Event<'_>) {
         let equal = self.events.iter().position(|it| it.equals(event));
         let closest = equal.or_else(|| self.events.iter().position(|it| it.has_type_of(event)));
-        if !self.events.is_empty() {
-            self.events.remove(closest.unwrap_or(0));
-        }
+        self.events.remove(closest.unwrap_or(0));
     }
 }
 
