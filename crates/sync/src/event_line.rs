@@ -6,6 +6,7 @@ use everview_core::Event;
 
 /// Returns an event as CloudEvents JSON, which needs no mapping to be read again.
 pub fn event_line(event: &Event<'_>) -> String {
-    // In valid JSON, line feeds are only between values.
-    event.to_new().to_json().replace(['\n', '\r'], " ") + "\n"
+    let mut line = String::new();
+    crate::wire::write_line(&event.to_new().to_json(), &mut line);
+    line
 }

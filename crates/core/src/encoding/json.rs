@@ -3,6 +3,7 @@
 //! No tree is built: [`Json`] borrows the text of one valid value. After the one pass that checks
 //! the text, only the values that are read cost anything.
 
+mod list_reader;
 mod scan;
 mod walk;
 
@@ -10,6 +11,8 @@ use alloc::borrow::Cow;
 use alloc::string::String;
 use core::fmt::Write as _;
 
+#[doc(hidden)]
+pub use list_reader::{ListItem, ListMember, read_list};
 pub use scan::{JsonError, JsonProblem};
 pub(crate) use scan::{
     JsonScanner, ScannedValue, is_value, plain_ascii, plain_bytes, starts_with, string_len,
@@ -235,8 +238,10 @@ pub(crate) fn may_hold_json(text: &[u8]) -> bool {
 /// assert_eq!(out, r#""a \"b\"\n""#);
 /// ```
 pub fn quote(text: &str, out: &mut String) {
+    let (plain, rest) = text.split_at(plain_ascii(text.as_bytes()));
     out.push('"');
-    for c in text.chars() {
+    out.push_str(plain);
+    for c in rest.chars() {
         match c {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),

@@ -62,6 +62,16 @@ impl Mapping {
         }
     }
 
+    /// Returns the names in the path of a field.
+    ///
+    /// # Errors
+    ///
+    /// When it is not a valid path.
+    #[doc(hidden)]
+    pub fn path(field: &str) -> Result<Vec<String>, MappingError> {
+        parse_path(field)
+    }
+
     pub(super) fn compile(&self) -> Result<CompiledMapping, MappingError> {
         let path = |field: &Option<String>| field.as_deref().map(parse_path).transpose();
         let is_open = *self != Self::default() && *self != Self::cloud_events();

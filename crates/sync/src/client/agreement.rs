@@ -277,6 +277,7 @@ impl Client {
         }
         notices.extend(self.snapshot.notice());
         notices.extend(self.backend.notice.clone());
+        notices.extend(self.backend.unfound.iter().map(super::backend::MappedField::notice));
         notices
     }
 

@@ -26,10 +26,12 @@
 mod catch_up;
 mod integers;
 mod page;
+mod page_format;
 mod tail;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
+use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use everview_core::{Command, Log, Outcome, Position, Timestamp};
@@ -39,6 +41,7 @@ use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose
 use super::{Client, ClientInput, FeedPace, Phase, Status, Target};
 use catch_up::CatchUp;
 pub use page::{EventPage, PageError, PulledEvent};
+pub(super) use page_format::MappedField;
 pub(super) use tail::LogTail;
 
 /// The default time between two catch-ups that nothing has requested, in milliseconds.
@@ -159,6 +162,8 @@ pub(super) struct BackendState {
     is_turn_new: bool,
     /// The reason for the last reload that the backend has not announced.
     pub(super) notice: Option<String>,
+    /// The fields of the mapping that no event has had, from the first one of the log on.
+    pub(super) unfound: Vec<MappedField>,
     /// The reason why a page with events was refused, until a catch-up succeeds.
     refusal: Option<String>,
     calls: VecDeque<BackendCall>,

@@ -172,7 +172,8 @@ impl Mirror {
     ) -> Result<(), MirrorError> {
         let term =
             Term { lineage: Lineage::default(), epoch: Epoch::new(1), first: Position::new(1) };
-        let position = Position::new(self.link.count() + lines.lines().count() as u64);
+        let count = memchr::memchr_iter(b'\n', lines.as_bytes()).count();
+        let position = Position::new(self.link.count() + count as u64);
         let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
         EventLines { text: lines.into(), epoch: term.epoch, last: position }
             .take(engine, merger)?;

@@ -16,7 +16,16 @@ export type { History, Key, RowChange, StreamEvent } from "./messages/inquiries.
 export type { Keep } from "./messages/keep-option.js";
 export type { Added, Connection, Expected, Outdated } from "./messages/news.js";
 export type { PendingCommand, RejectedCommand, StorageState, UndoState } from "./messages/offline-state.js";
-export type { Backend, BackendOptions, EventPage, PulledEvent, PushOutcome } from "./page/backend.js";
+export type {
+  Backend,
+  BackendMapping,
+  BackendOptions,
+  EventPage,
+  PulledEvent,
+  PulledResponse,
+  PullResult,
+  PushOutcome,
+} from "./page/backend.js";
 export type { FollowOptions, ForgetOptions } from "./page/options.js";
 export type { LiveResult, SavedRows } from "./query/initial-rows.js";
 export type { RowPage, RowQuery, SelectQuery } from "./query/query.js";

@@ -34,7 +34,14 @@ import type { Keep } from "./messages/keep-option.js";
 import type { Added, Connection } from "./messages/news.js";
 import type { PendingCommand, RejectedCommand, StorageState } from "./messages/offline-state.js";
 import { isPlainObject, shareValue } from "./messages/share-value.js";
-import type { Backend, BackendCursor, BackendOptions, FollowTarget } from "./page/backend.js";
+import type {
+  Backend,
+  BackendCursor,
+  BackendMapping,
+  BackendOptions,
+  FollowTarget,
+  PullResult,
+} from "./page/backend.js";
 import { ClientParts } from "./page/client-parts.js";
 import type { EngineLink } from "./page/engine-link.js";
 import type { AnyQuery } from "./page/loaded/reads.js";
@@ -408,7 +415,10 @@ export class Everview<Types extends AppTypes = any> {
    * Syncs with your own backend. Resolves when the views have its events, or those of `keep`. Throws as with a URL, and
    * `follow-failed` for a malformed page.
    */
-  follow<Cursor extends BackendCursor = string>(backend: Backend<Cursor>, options?: BackendOptions): Promise<void>;
+  follow<Cursor extends BackendCursor = string>(
+    backend: Backend<Cursor, PullResult<Cursor>> | (Backend<Cursor, object> & { mapping: BackendMapping }),
+    options?: BackendOptions,
+  ): Promise<void>;
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key

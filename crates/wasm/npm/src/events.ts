@@ -53,13 +53,9 @@ export function takeEvent(given: EventInput, index: number): EventInput {
   if (typeof event?.type !== "string") {
     throw coded("argument-invalid", `expected a string for the \`type\` of an event, found ${typeof event?.type}`);
   }
-  markText(event);
-  return event;
-}
-
-/** Says that the data of an event is a text, if it is one. As in a file, the engine would else decode JSON or base64 in it. */
-export function markText(event: Record<string, unknown>): void {
+  // As in a file, the engine would else decode JSON or base64 in a text.
   if (typeof event.data === "string") event.datacontenttype ??= "text/plain";
+  return event;
 }
 
 function lineOf(event: EventInput): string {

@@ -1,5 +1,6 @@
 //! The inputs of a follower. Each takes the time of a monotonic clock, and returns what follows from it.
 
+use everview_core::json::Json;
 use everview_sync::client::{
     AnswerHead, BackendInput, ClientInput, CommandStage, EventPage, PushOutcome,
 };
@@ -121,19 +122,24 @@ impl Follower {
         self.step(engine, now, ClientInput::Resume { id: id.as_deref(), retry_ms })
     }
 
-    /// Takes the JSON of what the backend's `pull` has returned.
+    /// Takes the JSON of what the backend's `pull` has returned, and that of the backend's `mapping`.
     #[wasm_bindgen(js_name = receivePage)]
     pub fn receive_page(
         &mut self,
         engine: &mut Engine,
         now: f64,
         request: u32,
-        json: Option<String>,
+        bytes: &[u8],
+        mapping: Option<String>,
     ) -> Stepped {
-        let json = json.as_deref().unwrap_or("undefined");
-        let input =
-            BackendInput::Pulled { request: request.into(), page: EventPage::from_json(json) };
-        self.step_backend(engine, now, input, json.len())
+        let mapping = mapping.as_deref().and_then(|it| Json::parse(it).ok());
+        let page = EventPage::from_response(bytes, mapping);
+        self.step_backend(
+            engine,
+            now,
+            BackendInput::Pulled { request: request.into(), page },
+            bytes.len(),
+        )
     }
 
     /// Notes that the backend's `push` has accepted a command, or has rejected it for a reason.

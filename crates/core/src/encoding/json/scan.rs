@@ -168,6 +168,36 @@ impl<'a> JsonScanner<'a> {
         Ok(Some(&self.text[start..end]))
     }
 
+    /// Steps into an object or array, if the next value begins with the bracket `open`.
+    pub(super) fn enter(&mut self, open: u8) -> bool {
+        self.space();
+        let is_open = self.peek() == Some(open);
+        if is_open {
+            self.at += 1;
+            self.begun = false;
+        }
+        is_open
+    }
+
+    /// Notes that the object or array which was entered last has ended, and is a value of the one around it.
+    pub(super) const fn leave(&mut self) {
+        self.begun = true;
+    }
+
+    /// Steps to the next element of the current array. Returns false at the closing bracket.
+    pub(super) fn next_element(&mut self) -> Result<bool, JsonError> {
+        self.space();
+        if self.peek() == Some(b']') {
+            self.at += 1;
+            return Ok(false);
+        }
+        if core::mem::replace(&mut self.begun, true) {
+            self.expect(b',', "`,` or `]`")?;
+            self.space();
+        }
+        Ok(true)
+    }
+
     /// Reads a field's name and the colon. Returns where the name ends.
     fn name(&mut self) -> Result<usize, JsonError> {
         self.string("a field name")?;

@@ -77,6 +77,12 @@ impl Client {
             self.keeping.is_behind = true;
             return self.pull(CatchUp { is_replacement: true, ..CatchUp::default() });
         }
+        if let Some(page) = page.as_ref().ok().filter(|page| !page.events.is_empty()) {
+            if catch_up.tail.cursor.is_none() {
+                self.backend.unfound.clone_from(&page.unfound);
+            }
+            self.backend.unfound.retain(|field| page.unfound.contains(field));
+        }
         let ends_part = self.is_overdue(&catch_up)
             && page.as_mut().is_ok_and(|page| page.end_between_commands(catch_up.lines.is_empty()));
         match page.and_then(|page| catch_up.tail.advance(page, &mut catch_up.lines)) {

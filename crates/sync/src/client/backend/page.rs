@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 
 use everview_core::command::KEY_ATTRIBUTE;
 use everview_core::json::{Json, JsonError, quote};
-use everview_core::{NewEvent, RefuseReason};
+use everview_core::{MappingError, NewEvent, RefuseReason};
 
+use super::page_format::{MappedField, PageFormat};
 use crate::client::pending_request::text_at;
 
 /// The number of characters that an error quotes of what it has found.
@@ -35,6 +36,8 @@ pub struct EventPage {
     pub generation: Option<String>,
     /// True if a backend in JavaScript has returned a `bigint` in the content of an event.
     pub(super) has_bigints: bool,
+    /// The fields of a mapping that none of its events has.
+    pub(super) unfound: Vec<MappedField>,
 }
 
 /// An event with its place in the order of its backend.
@@ -44,6 +47,8 @@ pub struct PulledEvent {
     pub(super) json: String,
     /// A string or a number, as JSON.
     pub(super) cursor: String,
+    /// True if its attributes are known to be valid, so that it need not be parsed for the check.
+    pub(super) is_plain: bool,
 }
 
 /// The reason why the result of a pull cannot be used.
@@ -55,15 +60,19 @@ pub struct PageError(#[from] PageProblem);
 pub(super) enum PageProblem {
     #[error("expected a page of events in JSON, found `{found}`: {error}")]
     Json { error: JsonError, found: String },
-    #[error("expected a page with the list `events`, found `{found}`")]
-    NoEvents { found: String },
+    #[error("expected a response in UTF-8, found another byte at {offset}")]
+    NotUtf8 { offset: usize },
+    #[error("in `mapping`, {0}")]
+    Mapping(#[from] MappingError),
+    #[error("expected a page with the list `{field}`, found `{found}`")]
+    NoEvents { field: String, found: String },
     #[error(
         "expected the oldest event first, found cursors that fall from {first} to {last}: \
          sort them in ascending order"
     )]
     NewestFirst { first: i128, last: i128 },
     #[error("expected {expected}, found `{found}`")]
-    Shape { expected: &'static str, found: String },
+    Shape { expected: String, found: String },
     #[error("the event at the cursor `{cursor}` cannot be read: {reason}")]
     Event { cursor: String, reason: RefuseReason },
     #[error(
@@ -91,7 +100,10 @@ pub(super) enum PageProblem {
 impl PageError {
     /// Returns true if the backend has returned events. Anything else may be the response of an outage.
     pub(super) const fn has_events(&self) -> bool {
-        !matches!(self.0, PageProblem::Json { .. } | PageProblem::NoEvents { .. })
+        !matches!(
+            self.0,
+            PageProblem::NotUtf8 { .. } | PageProblem::Json { .. } | PageProblem::NoEvents { .. }
+        )
     }
 }
 
@@ -110,7 +122,7 @@ impl PageProblem {
 impl EventPage {
     /// Creates a page without a generation.
     pub const fn new(events: Vec<PulledEvent>, has_more: bool) -> Self {
-        Self { events, has_more, generation: None, has_bigints: false }
+        Self { events, has_more, generation: None, has_bigints: false, unfound: Vec::new() }
     }
 
     /// Sets the generation. When it changes, a follower loads all events anew.
@@ -125,21 +137,7 @@ impl EventPage {
     ///
     /// Returns [`PageError`] if the text has another shape.
     pub fn from_json(text: &str) -> Result<Self, PageError> {
-        let page =
-            Json::parse(text).map_err(|error| PageProblem::Json { error, found: excerpt(text) })?;
-        let [list, has_more, generation, bigints] =
-            members(page, ["events", "hasMore", "generation", "~bigints"]);
-        let list = list.filter(|list| list.text().starts_with('['));
-        let list = list.ok_or_else(|| PageProblem::NoEvents { found: excerpt(page.text()) })?;
-        let has_more = has_more.and_then(Json::as_bool);
-        let has_more = has_more.ok_or_else(|| unexpected("true or false as `hasMore`", page))?;
-        let mut events = Vec::new();
-        for event in list.elements() {
-            events.push(PulledEvent::read(event)?);
-        }
-        let generation = generation.filter(|it| !it.is_null());
-        let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
-        Ok(Self { events, has_more, generation, has_bigints: bigints.is_some() })
+        Ok(PageFormat::default().read(text)?)
     }
 
     /// Makes a page with more to come the last of a part. The events of its last command may go on in the next
@@ -163,7 +161,7 @@ impl PulledEvent {
     pub fn new(event: &NewEvent, cursor: impl Into<String>) -> Self {
         let mut quoted = String::new();
         quote(&cursor.into(), &mut quoted);
-        Self { json: event.to_json(), cursor: quoted }
+        Self { json: event.to_json(), cursor: quoted, is_plain: false }
     }
 
     /// Sets the idempotency key of the command that has caused the event.
@@ -183,34 +181,12 @@ impl PulledEvent {
         self.json.push('}');
         self
     }
-
-    fn read(event: Json<'_>) -> Result<Self, PageProblem> {
-        let [cursor, source] = members(event, ["cursor", "source"]);
-        let cursor = cursor
-            .map(Json::text)
-            .filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]))
-            .ok_or_else(|| unexpected("an event with an `id` and a `cursor`", event))?;
-        let pulled = Self { json: event.text().into(), cursor: cursor.into() };
-        let lacks_source = source.is_none_or(Json::is_null);
-        Ok(if lacks_source { pulled.with_attribute("source", "/") } else { pulled })
-    }
 }
 
-/// Does [`Json::get`] for several names in one pass.
-fn members<'a, const N: usize>(object: Json<'a>, names: [&str; N]) -> [Option<Json<'a>>; N] {
-    let mut found = [None; N];
-    for (name, value) in object.members() {
-        if let Some(index) = names.iter().position(|wanted| *wanted == name) {
-            found[index] = Some(value);
-        }
-    }
-    found
+pub(super) fn unexpected(expected: &'static str, found: Json<'_>) -> PageProblem {
+    PageProblem::Shape { expected: expected.into(), found: excerpt(found.text()) }
 }
 
-fn unexpected(expected: &'static str, found: Json<'_>) -> PageProblem {
-    PageProblem::Shape { expected, found: excerpt(found.text()) }
-}
-
-fn excerpt(text: &str) -> String {
+pub(super) fn excerpt(text: &str) -> String {
     text.chars().take(EXCERPT_CHARS).collect()
 }

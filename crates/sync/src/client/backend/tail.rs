@@ -87,8 +87,10 @@ impl LogTail {
             self.cursor = Some(overlap.cursor);
         }
         let mut last = None;
-        for event in events {
-            last = Some(parse(&event)?);
+        while let Some(event) = events.next() {
+            if !event.is_plain || events.as_slice().is_empty() {
+                last = Some(parse(&event)?);
+            }
             if Some(&event.cursor) == self.cursor.as_ref() {
                 return Err(PageProblem::RepeatedCursor { cursor: event.cursor }.into());
             }

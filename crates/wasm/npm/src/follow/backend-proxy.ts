@@ -6,8 +6,11 @@ import type { PushLock } from "../keep/push-lock.js";
 import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
 import type { BackendTransport, CommandSender, FollowerRequest } from "./connection-options.js";
 
-/** The follower keeps a cursor as JSON, so that a number returns to the backend as a number. */
-const cursorOf = (json: string | undefined) => json && JSON.parse(json);
+/** The follower keeps a cursor as JSON, so that a number returns to the backend as a number, if one can hold it. */
+function cursorOf(json: string | undefined): string | number | undefined {
+  const cursor = json && (parseExact(json) as string | number | bigint);
+  return typeof cursor === "bigint" ? String(cursor) : cursor;
+}
 
 /** `pull`, `push` and `listen` throw if the page's function does, and when their request is aborted. */
 export class BackendProxy implements BackendTransport {
@@ -41,7 +44,8 @@ export class BackendProxy implements BackendTransport {
   }
 
   async pull(request: FollowerRequest, after: string | undefined): Promise<void> {
-    request.pulled(await this.#call(request, { kind: "pull", after: cursorOf(after) }));
+    const { page = new Uint8Array() } = await this.#call(request, { kind: "pull", after: cursorOf(after) });
+    request.pulled(page, this.#settings.mapping);
   }
 
   async push(request: FollowerRequest, sender: CommandSender): Promise<void> {
@@ -49,7 +53,8 @@ export class BackendProxy implements BackendTransport {
     const push = async () => {
       request.sent();
       try {
-        return await this.#call(request, { kind: "push", command: { type, stream, data: parseExact(data), key } });
+        const command = { type, stream, data: parseExact(data), key };
+        return (await this.#call(request, { kind: "push", command })).text;
       } catch (error) {
         // A slow push is aborted when its events arrive. Other tabs still need its receipt.
         if (sender.outcome?.status === "accepted") return undefined;
@@ -65,23 +70,23 @@ export class BackendProxy implements BackendTransport {
     await this.#call(request, { kind: "listen", after: cursorOf(after) });
   }
 
-  #call(from: FollowerRequest, call: BackendCall): Promise<string | undefined> {
+  #call(from: FollowerRequest, call: BackendCall): Promise<BackendResponse> {
     const { number, signal } = from;
     const send = (request: BackendCall | { kind: "abort" }) => {
       this.#unsent.push({ ...request, backend: this.#settings.id, call: number });
       this.#changed();
     };
-    return new Promise<string | undefined>((resolve, reject) => {
+    return new Promise<BackendResponse>((resolve, reject) => {
       signal.throwIfAborted();
       // This does not wait for the page's function, which may ignore its signal.
       signal.addEventListener("abort", () => {
         send({ kind: "abort" });
         reject(signal.reason);
       });
-      this.#receivers.set(number, ({ kind, text }) => {
-        if (kind === "changed") from.changed();
-        else if (kind === "returned") resolve(text);
-        else reject(new Error(text));
+      this.#receivers.set(number, (response) => {
+        if (response.kind === "changed") from.changed();
+        else if (response.kind === "returned") resolve(response);
+        else reject(new Error(response.text));
       });
       send(call);
     }).finally(() => this.#receivers.delete(number));

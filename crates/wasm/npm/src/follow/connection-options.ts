@@ -56,7 +56,7 @@ export interface BackendTransport {
 export interface FollowerRequest {
   number: number;
   signal: AbortSignal;
-  pulled(page: string | undefined): void;
+  pulled(page: Uint8Array, mapping: string | undefined): void;
   sent(): void;
   pushed(rejection: string | undefined): void;
   changed(): void;

@@ -86,7 +86,8 @@ export class Requests {
     await call(backend, {
       number,
       signal,
-      pulled: (page) => step((follower, engine, now) => follower.receivePage(engine, now, number, page)),
+      pulled: (page, mapping) =>
+        step((follower, engine, now) => follower.receivePage(engine, now, number, page, mapping)),
       sent: () => step((follower, engine, now) => follower.noteSent(engine, now, number)),
       pushed: (rejection) => step((follower, engine, now) => follower.notePushed(engine, now, number, rejection)),
       changed: () => step((follower, engine, now) => follower.noteChanged(engine, now)),

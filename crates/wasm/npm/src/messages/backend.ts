@@ -4,6 +4,8 @@ export interface BackendSettings {
   id: number;
   name: string;
   pollMs: number | undefined;
+  /** The JSON of its mapping. */
+  mapping: string | undefined;
 }
 
 interface CallId {
@@ -21,8 +23,10 @@ export type BackendRequest = CallId & (BackendCall | { kind: "abort" });
 
 export interface BackendResponse extends CallId {
   kind: "returned" | "threw" | "changed";
-  /** The JSON of a page, the reason for a rejection, or the message of an exception. */
-  text: string | undefined;
+  /** The reason for a rejection, or the message of an exception. */
+  text?: string | undefined;
+  /** The JSON of a page. The bindings copy bytes at once, and a text letter by letter. */
+  page?: Uint8Array;
 }
 
 /** A command, as `post` gets it. */

@@ -30,18 +30,64 @@ export interface EventPage<Cursor extends BackendCursor = string> {
   generation?: string | number | undefined;
 }
 
+/** A response of `fetch` whose body is a page in JSON. */
+export interface PulledResponse {
+  readonly ok: boolean;
+  readonly status: number;
+  arrayBuffer(): Promise<ArrayBuffer>;
+}
+
+/** The result of `pull`. A response or its bytes load faster than objects, since JavaScript does not parse them. */
+export type PullResult<Cursor extends BackendCursor = string> =
+  EventPage<Cursor> | PulledResponse | ArrayBuffer | ArrayBufferView;
+
+/** The fields of a response that have other names than those of an `EventPage`. Each is a path, such as `meta.key`. */
+export interface BackendMapping {
+  /** With null, the response is the list itself, and has no `hasMore`. */
+  events?: string | null | undefined;
+  /** With null, the client pulls until no new event comes. */
+  hasMore?: string | null | undefined;
+  generation?: string | undefined;
+  id?: string | undefined;
+  cursor?: string | undefined;
+  /** With null, a field named `source` is not taken for the source. The same holds for `subject` and `time`. */
+  source?: string | null | undefined;
+  type?: string | undefined;
+  subject?: string | null | undefined;
+  time?: string | null | undefined;
+  commandKey?: string | undefined;
+  /** With null, the whole event is its data. */
+  data?: string | null | undefined;
+}
+
+const MAPPING_FIELDS: OptionKinds<BackendMapping> = {
+  events: "string or null",
+  hasMore: "string or null",
+  generation: "string",
+  id: "string",
+  cursor: "string",
+  source: "string or null",
+  type: "string",
+  subject: "string or null",
+  time: "string or null",
+  commandKey: "string",
+  data: "string or null",
+};
+
 /** The result of `push`: nothing or a successful response if the backend has accepted the command, or the reason for its rejection. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` gives `void`, which is not `undefined`
 export type PushOutcome = void | { rejected?: string | null | undefined } | { status: number } | { ok: boolean };
 
 /** Your own server, for `follow`. A function that throws is called again, and its message is the connection's `problem`. */
-export interface Backend<Cursor extends BackendCursor = string> {
+export interface Backend<Cursor extends BackendCursor = string, Pulled = EventPage<Cursor>> {
   /** The name under which `keep` stores its events and commands. */
   readonly name: string;
   /** The milliseconds between two checks for events that `listen` has not announced; 10,000 by default. */
   readonly pollMs?: number | undefined;
+  /** The names that the fields have in the responses of `pull`. */
+  readonly mapping?: BackendMapping | undefined;
   /** Returns the next events after a cursor, or the first ones. A page must have room for at least two. */
-  pull(after: Cursor | undefined, signal: Signal): EventPage<Cursor> | PromiseLike<EventPage<Cursor>>;
+  pull(after: Cursor | undefined, signal: Signal): Pulled | PromiseLike<Pulled>;
   /** Lets the backend decide a command. All attempts with one `key` must have one outcome. */
   push?(command: SentCommand, signal: Signal): PushOutcome | PromiseLike<PushOutcome>;
   /** Calls `changed` whenever there may be new events, until the signal is aborted. */
@@ -58,11 +104,12 @@ export interface BackendOptions {
 
 export const BACKEND_OPTIONS: OptionKinds<BackendOptions> = { signal: "AbortSignal or null", pollMs: "number" };
 
-type AnyBackend = Backend<BackendCursor>;
+type AnyBackend = Backend<BackendCursor, unknown>;
 
 const BACKEND_MEMBERS: OptionKinds<AnyBackend> = {
   name: "string",
   pollMs: "number",
+  mapping: "object",
   pull: "function",
   push: "function",
   listen: "function",
@@ -105,7 +152,7 @@ export class FollowedBackend {
   ) {
     const { pollMs = backend.pollMs } = options;
     check(backend, pollMs);
-    this.settings = { id, name: backend.name, pollMs };
+    this.settings = { id, name: backend.name, pollMs, mapping: JSON.stringify(backend.mapping) };
     this.backend = backend;
     this.respond = respond;
   }
@@ -128,11 +175,12 @@ export class FollowedBackend {
 }
 
 function check(backend: AnyBackend, pollMs: number | undefined): void {
-  const { name, pull, push, listen } = backend;
+  const { name, mapping, pull, push, listen } = backend;
   // A backend may have members of its own. But one that differs from ours only in case is a slip.
   const known = Object.keys(BACKEND_MEMBERS).map((member) => member.toLowerCase());
   const alike = Object.entries(backend).filter(([member]) => known.includes(member.toLowerCase()));
   requireOptions({ ...Object.fromEntries(alike), push, listen }, BACKEND_MEMBERS, "backend");
+  if (mapping) requireOptions(mapping, MAPPING_FIELDS, "mapping");
   requireKind(name, "string", "name");
   requireKind(pull, "function", "pull");
   if (!name) throw coded("argument-invalid", "expected a `name` for the backend, found an empty one");

@@ -88,17 +88,20 @@ describe("tabs", { concurrency: true }, () => {
 
   test("the guide's functions read other field names, and outlast a WebSocket", async () => {
     const guide = await readFile(new URL(inPackage("docs/build/backend.md")), "utf8");
-    const functions = guide.match(/^(async )?function .*?^}/gms).join("\n");
+    const functions = guide.match(/^(const backend = |function ).*?^}/gms).join("\n");
     const items = [];
     const sockets = [];
     const tab = await browser.newPage();
     await tab.routeWebSocket(/changes/, (socket) => sockets.push(socket));
-    await tab.exposeFunction("request", (_, { since }) => ({ items: items.slice(since), more: false }));
+    await tab.route(/history/, (route) => {
+      const since = Number(new URL(route.request().url()).searchParams.get("since"));
+      return route.fulfill({ json: { items: items.slice(since), more: false } });
+    });
     await tab.goto(site);
     await tab.evaluate(`import("/everview.js").then(async ({ Everview }) => {
       ${functions}
       globalThis.db = await Everview.open(${JSON.stringify({ views })});
-      await db.follow({ name: "bank", pull, listen }, { pollMs: Infinity });
+      await db.follow({ ...backend, listen }, { pollMs: Infinity });
     })`);
     for (const seq of [1, 2]) {
       await until(() => sockets.length === seq);

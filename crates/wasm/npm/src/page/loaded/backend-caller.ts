@@ -2,12 +2,14 @@
 // The engine decides when each is called and for how long, and checks the pages of events.
 
 import { exactJson } from "../../app/exact-json.js";
-import { takeValue } from "../../app/take-value.js";
-import { markText } from "../../events.js";
+import { copyOfBytes, takeValue } from "../../app/take-value.js";
 import type { BackendRequest, BackendResponse } from "../../messages/backend.js";
-import type { FollowedBackend } from "../backend.js";
+import type { FollowedBackend, PulledResponse } from "../backend.js";
 
 const NAMES = ["id", "cursor", "source", "subject", "commandKey"];
+
+/** The length of the body that the error for a failed response quotes. */
+const MAX_QUOTED_BYTES = 120;
 
 /** Carries out the requests of a `BackendProxy`. */
 export class BackendCaller {
@@ -40,9 +42,9 @@ export class BackendCaller {
     const { backend, call } = request;
     const controller = new AbortController();
     const { signal } = controller;
-    const respond = (kind: BackendResponse["kind"], text?: string) => {
+    const respond = (kind: BackendResponse["kind"], content: Pick<BackendResponse, "text" | "page"> = {}) => {
       // This fails only if the engine has ended.
-      if (!signal.aborted) this.#followed.respond({ backend, call, kind, text }).catch(() => this.close());
+      if (!signal.aborted) this.#followed.respond({ backend, call, kind, ...content }).catch(() => this.close());
     };
     this.#running.set(call, controller);
     // The rest of the engine's message comes first. It may abort this call, or make a listener close the client.
@@ -54,18 +56,33 @@ export class BackendCaller {
         return;
       }
       if (request.kind === "pull") {
-        respond("returned", wellFormed(pageJson(await this.#followed.backend.pull(request.after, signal))));
+        const pulled = await this.#followed.backend.pull(request.after, signal);
+        const bytes = isResponse(pulled) ? await bodyOf(pulled) : copyOfBytes(pulled);
+        respond("returned", { page: bytes ?? new TextEncoder().encode(this.#jsonOf(pulled) ?? "undefined") });
       } else {
         // An earlier release of the page may have stored the command.
         this.#followed.requirePush();
-        respond("returned", rejectionOf(await this.#followed.backend.push?.(request.command, signal)));
+        respond("returned", { text: rejectionOf(await this.#followed.backend.push?.(request.command, signal)) });
       }
       this.#running.delete(call);
     } catch (error) {
-      respond("threw", messageOf(error));
+      respond("threw", { text: messageOf(error) });
       this.#abort(call);
     }
   }
+
+  #jsonOf(page: unknown): string | undefined {
+    return this.#followed.settings.mapping ? exactJson(takeValue(page)) : pageJson(page);
+  }
+}
+
+const isResponse = (value: unknown): value is PulledResponse => typeof Object(value).arrayBuffer === "function";
+
+async function bodyOf(response: PulledResponse): Promise<Uint8Array> {
+  const bytes = new Uint8Array(await response.arrayBuffer());
+  if (response.ok !== false) return bytes;
+  const text = new TextDecoder().decode(bytes.subarray(0, MAX_QUOTED_BYTES));
+  throw new Error(`expected a successful response, found the status ${response.status}${text && `: ${text}`}`);
 }
 
 /** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. Throws as `takeValue` does. */
@@ -75,7 +92,6 @@ function pageJson(given: unknown): string | undefined {
   const page = takeValue({ events, hasMore, generation: textOf(generation) });
   for (const event of page.events) {
     if (Object(event) !== event) continue;
-    markText(event);
     // Event stores have positions and ids as `bigint`s. These are names, and only the rest of an event has integers.
     for (const name of NAMES) if (typeof event[name] === "bigint") event[name] = String(event[name]);
   }
@@ -88,14 +104,6 @@ function pageJson(given: unknown): string | undefined {
 }
 
 const textOf = (value: unknown) => (typeof value === "bigint" ? String(value) : value);
-
-/**
- * Replaces each half of a surrogate pair, as encoding in UTF-8 does. A text that was cut within an emoji would otherwise
- * stop all clients at its event for good. `JSON.stringify` escapes only the surrogates that are alone.
- */
-function wellFormed(json: string | undefined): string | undefined {
-  return json?.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\u{fffd}");
-}
 
 /** Returns the reason for a rejection. Throws for a result that does not say success, since accepting it may lose the command. */
 function rejectionOf(outcome: unknown): string | undefined {
