@@ -1,5 +1,6 @@
 //! `cargo xtask bench`: measures speed and size, also of other programs for the same task.
 
+mod calls;
 mod change;
 mod chart;
 mod compaction;
@@ -58,8 +59,8 @@ pub(crate) struct BenchOptions {
     /// Measure only this program and hand-written JavaScript; can be given several times.
     #[arg(long, value_name = "NAME")]
     who: Vec<String>,
-    /// Use this built npm package for `replay`, `live`, `memory`, `ways`, `untidy`, `load` and
-    /// `reducers`; can be given several times.
+    /// Use this built npm package for `replay`, `live`, `memory`, `ways`, `untidy`, `load`, `calls`
+    /// and `reducers`; can be given several times.
     #[arg(long, value_name = "[LABEL=]FOLDER", value_parser = Package::parse)]
     package: Vec<Package>,
     /// Measure only this form of `untidy`; can be given several times.
@@ -89,7 +90,9 @@ enum Bench {
     Untidy,
     /// The time of 20,000 events, of a file and a seek, and of the first event after stored ones.
     Load,
-    /// The time of a reducer as a `projection`, beside states as JSON and `TanStack DB`.
+    /// The time of a page's first visit, commands, events and searches, beside `TanStack DB` and JavaScript.
+    Calls,
+    /// The time of a reducer as a `projection`, beside states as JSON.
     Reducers,
     /// The time of the views with a `TableView`, beside the same views declared.
     Declared,
@@ -216,7 +219,7 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     if options.wants_native() {
         native::build(options.native_peers())?;
     }
-    if options.wants_package() || options.wants(Bench::Reducers) {
+    if options.wants_package() || options.wants(Bench::Calls) || options.wants(Bench::Reducers) {
         run_with_packages(options, size, &mut report)?;
     }
     if options.wants(Bench::Declared) && options.wants_who("everview-native") {
@@ -270,10 +273,7 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.document {
         document::write(&report, size)?;
-        // With only some programs, it would lose the others.
-        if options.who.is_empty() {
-            chart::write(&report)?;
-        }
+        chart::write(&report)?;
     }
     Ok(())
 }
@@ -305,6 +305,9 @@ fn run_with_packages(options: &BenchOptions, size: Size, report: &mut Report) ->
     }
     if options.wants(Bench::Untidy) && !packages.is_empty() {
         untidy::run(options, &packages, size, report)?;
+    }
+    if let Some(package) = packages.first().filter(|_| options.wants(Bench::Calls)) {
+        calls::run(*package, size, report)?;
     }
     if options.wants(Bench::Reducers) {
         reducers::run(&packages, size, report)?;

@@ -8,9 +8,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { createCollection, createLiveQueryCollection, sum } from "@tanstack/db";
-
-import { evolve, finalOrders, type Order, type OrderEvent, orderEvents } from "./reducer-orders.js";
+import { evolve, finalOrders, type OrderEvent, orderEvents } from "./reducer-orders.js";
 
 const NEWEST = 20;
 
@@ -56,37 +54,6 @@ const PROGRAMS: Record<string, () => Promise<Shown>> = {
     const columns = ["json", "region", "createdAt", "cents"];
     return inEverview({ key: ["id"], columns, events: "*", project: projectAsJson }, "SUM(cents) / 100.0");
   },
-
-  async tanstack() {
-    const orders = createCollection<Order & { id: string }>({
-      getKey: (order) => order.id,
-      sync: {
-        sync({ begin, write, commit, markReady }) {
-          begin();
-          for (const value of finalOrders(events)) write({ type: "insert", value });
-          commit();
-          markReady();
-        },
-      },
-    });
-    const newest = createLiveQueryCollection((query) =>
-      query
-        .from({ order: orders })
-        .orderBy(({ order }) => order.createdAt, "desc")
-        .limit(NEWEST),
-    );
-    const revenue = createLiveQueryCollection((query) =>
-      query
-        .from({ order: orders })
-        .groupBy(({ order }) => order.region)
-        .select(({ order }) => ({ region: order.region, total: sum(order.total) })),
-    );
-    await Promise.all([newest.preload(), revenue.preload()]);
-    const close = async () => {
-      for (const collection of [newest, revenue, orders]) await collection.cleanup();
-    };
-    return { newest: newest.toArray, revenue: revenue.toArray, close };
-  },
 };
 
 function check({ newest, revenue }: Shown): void {
@@ -100,9 +67,6 @@ function check({ newest, revenue }: Shown): void {
     new Map(Array.from(totals, ([region, total]) => [region, total.toFixed(2)])),
   );
 }
-
-// TanStack DB suggests an index for each list. No program has one here.
-console.warn = () => {};
 
 const times = new Map(Object.keys(PROGRAMS).map((name) => [name, [] as number[]]));
 for (let round = 0; round < Number(rounds); round += 1) {
@@ -119,5 +83,3 @@ for (let round = 0; round < Number(rounds); round += 1) {
 }
 const median = (seconds: number[]) => seconds.sort((one, other) => one - other)[seconds.length >> 1];
 console.log(JSON.stringify(Object.fromEntries(Array.from(times, ([name, seconds]) => [name, median(seconds)]))));
-// TanStack DB leaves timers behind.
-process.exit(0);

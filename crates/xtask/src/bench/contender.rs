@@ -67,7 +67,6 @@ pub(super) const ALL: &[Contender] = &[
     contender("pglite-ivm", Kind::TypedPeer("pglite")),
     contender("sql.js", Kind::NpmPeer("sqljs.mjs")),
     Contender { most: 100_000, ..contender("redux-toolkit", Kind::NpmPeer("redux.mjs")) },
-    Contender { most: 100_000, ..contender("tanstack-db-ivm", Kind::NpmPeer("tanstack.mjs")) },
     BASELINE,
 ];
 

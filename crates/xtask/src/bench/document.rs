@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, growth, reducers, visit, ways};
+use super::{Size, calls, growth, reducers, visit, ways};
 use crate::{project, shell};
 
 const FILE: &str = "docs/reference/benchmarks.md";
@@ -20,6 +20,11 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     // A table is empty if the report has none of its figures.
     for (name, method, table) in [
         ("replay", how(size)?, folding(report)),
+        (
+            "calls",
+            how(Size { events: calls::EVENTS, ..size })?,
+            calls::table(report).unwrap_or_default(),
+        ),
         ("ways", how(size)?, ways::table(report, size)),
         ("visit", how(Size { events: 20_000, ..size })?, visit(report)),
         (
