@@ -25,7 +25,6 @@
 //! - `lending` uses the Rust crate as a program would, with an embedded node and with followers.
 //! - `fuzz` has the targets for hostile bytes. `component` tests the WebAssembly component,
 //!   `windows` the command for Windows, and `small` the size of a module without SQL.
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 #[cfg(not(target_family = "wasm"))]
 mod budget;

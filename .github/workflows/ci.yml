@@ -17,7 +17,7 @@ concurrency:
 
 env:
   # The version in Cargo.toml. A later Clippy has new lints, which would fail any change.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   test:
@@ -34,7 +34,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           # The oldest that the README promises.
-          node-version: "20.19"
+          node-version: "26"
       # It fetches the programs of the static analysis, whose steps are skipped without it.
       - uses: mamba-org/setup-micromamba@v3
         with:

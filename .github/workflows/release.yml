@@ -39,7 +39,7 @@ jobs:
     env:
       PLATFORM: ${{ matrix.platform }}
       # The version in Cargo.toml, which CI tests.
-      RUSTUP_TOOLCHAIN: "1.95"
+      RUSTUP_TOOLCHAIN: "1.100"
     steps:
       - uses: actions/checkout@v7
       - name: Install rustup, which the container lacks
@@ -51,7 +51,7 @@ jobs:
       - run: rustup toolchain install --profile minimal -t wasm32-unknown-unknown "$RUSTUP_TOOLCHAIN"
       - uses: actions/setup-node@v7
         with:
-          node-version: "22"
+          node-version: "26"
       - run: echo "VERSION=$(node -p 'require("./package.json").version')" >> "$GITHUB_ENV"
       - if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$VERSION"

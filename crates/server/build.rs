@@ -36,7 +36,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let own = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
     let out = env::var("OUT_DIR")?;
     let repository = own.ancestors().nth(2).filter(|root| root.join("crates/xtask").is_dir());
-    let suffix = repository.and_then(commit).map(|it| format!(" ({it})")).unwrap_or_default();
+    let suffix = repository.and_then(commit).map_or_default(|it| format!(" ({it})"));
     println!("cargo::rustc-env=VERSION_WITH_COMMIT={}{suffix}", env::var("CARGO_PKG_VERSION")?);
     let mut folder = own.join("page");
     if env::var_os("CARGO_FEATURE_DASHBOARD").is_some() {

@@ -206,7 +206,7 @@ test("under commands and reads, a node that compacts responds like its twin, and
     }
   });
   const compacting = async () => {
-    for (let switches = 0; switches < 5; ) {
+    for (let switches = 0; switches < 5;) {
       const { status, text, archive } = await compact(node, { archives: 2 });
       assert.equal(status, 200, text);
       if (archive) switches += 1;

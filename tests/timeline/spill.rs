@@ -135,7 +135,7 @@ fn told<T: Debug, E: ToString>(result: Result<T, E>) -> Result<String, String> {
 fn row(engine: &Engine, name: &str, number: usize) -> Key {
     let view = engine.view(name).unwrap();
     let number = number.checked_rem(view.len()).unwrap_or(0);
-    view.keyed(number, 1).next().map(|(key, _)| key).unwrap_or_default()
+    view.keyed(number, 1).next().map_or_default(|(key, _)| key)
 }
 
 fn place(engine: &Engine, part: u64) -> Position {

@@ -137,7 +137,7 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
         }
     });
     let error = EventListener::new(&backend.worker, "error", move |event| {
-        let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message).unwrap_or_default();
+        let message = event.dyn_ref::<ErrorEvent>().map_or_default(ErrorEvent::message);
         let message =
             if message.is_empty() { "its script could not be loaded".into() } else { message };
         react(Update::Crashed { message });

@@ -50,7 +50,7 @@ impl From<WorkerMessage> for ToPage {
 /// Returns a message and its attachment as the value that is posted.
 pub(crate) fn pack(message: &impl Serialize, attachment: &JsValue) -> JsValue {
     // Writing fails only for sequences of unknown length, which messages never contain.
-    let bytes = postcard::to_allocvec(message).unwrap_or_default();
+    let bytes = postcard::to_vec(message).unwrap_or_default();
     Array::of2(&Uint8Array::from(&*bytes), attachment).into()
 }
 

@@ -90,7 +90,7 @@ impl Scenario {
             now: START,
             metadata: BTreeMap::new(),
             checks_permissions: false,
-            reaction_commands: file.map(|file| reaction_commands(file.text())).unwrap_or_default(),
+            reaction_commands: file.map_or_default(|file| reaction_commands(file.text())),
         }
     }
 
@@ -348,6 +348,6 @@ impl Dispatched {
 
 fn rejection(reason: &str) -> String {
     let RejectionReason { message, typed, .. } = RejectionReason::split(reason);
-    let typed = typed.map(|typed| format!(" {}", typed.text())).unwrap_or_default();
+    let typed = typed.map_or_default(|typed| format!(" {}", typed.text()));
     format!("the rejection `{message}`{typed}")
 }

@@ -87,7 +87,7 @@ impl Delta {
     /// assert_eq!(delta.columns().collect::<Vec<_>>(), [1]);
     /// ```
     pub fn columns(&self) -> impl Iterator<Item = usize> {
-        let row = |row: &Option<Row>| row.as_ref().map(Row::clone).unwrap_or_default();
+        let row = |row: &Option<Row>| row.as_ref().map_or_default(Row::clone);
         let before = row(&self.before);
         let after = row(&self.after);
         let is_same = move |column: &usize| match (before.get(*column), after.get(*column)) {

@@ -110,7 +110,7 @@ fn key_fields(input: &DeriveInput) -> Result<Vec<&Field>> {
 
 /// Returns the name that serde gives a field.
 fn column_name(input: &DeriveInput, field: &Field) -> String {
-    let name = field.ident.as_ref().map(|ident| ident.unraw().to_string()).unwrap_or_default();
+    let name = field.ident.as_ref().map_or_default(|ident| ident.unraw().to_string());
     let with_first = |word: &str, change: fn(&char) -> char| {
         let mut letters = word.chars();
         letters.next().iter().map(change).chain(letters).collect::<String>()

@@ -343,7 +343,7 @@ impl Node {
     /// Records that the node has taken over the log, and with which settings: they may have changed
     /// while it was stopped. `access` is the digest of the access file.
     pub(crate) async fn record_start(&self, access: Option<String>) {
-        let (log_keys, erased) = self.keys.as_deref().map(LogKeys::counts).unwrap_or_default();
+        let (log_keys, erased) = self.keys.as_deref().map_or_default(LogKeys::counts);
         let definitions = blake3::hash(self.definitions().await.as_bytes()).to_string();
         let epoch = self.feed.history().epoch().get();
         self.audit

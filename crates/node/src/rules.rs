@@ -435,6 +435,6 @@ impl Rules {
 
     /// Returns the issues that a schema has found in the last command.
     pub(crate) fn take_issues(&self) -> Vec<FieldIssue> {
-        self.loaded().map(|it| std::mem::take(&mut it.borrow_mut().issues)).unwrap_or_default()
+        self.loaded().map_or_default(|it| std::mem::take(&mut it.borrow_mut().issues))
     }
 }

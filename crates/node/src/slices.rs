@@ -126,7 +126,7 @@ impl Slices {
 
     /// Returns a sentence for each thing that closes streams or groups, after a name for it.
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
-        self.state().index.as_ref().map(SliceIndex::notices).unwrap_or_default()
+        self.state().index.as_ref().map_or_default(SliceIndex::notices)
     }
 }
 
@@ -173,7 +173,7 @@ impl Slice {
     /// Returns the groups of its user.
     pub(crate) fn groups(&self) -> BTreeSet<String> {
         let state = self.slices.state();
-        state.index.as_ref().map(|index| index.groups_of(&self.scope)).unwrap_or_default()
+        state.index.as_ref().map_or_default(|index| index.groups_of(&self.scope))
     }
 
     /// Returns the number of rows that make its user a member of a group.
@@ -297,7 +297,7 @@ impl SliceSubscription {
     /// Returns the views in which the slice of a user gives other rows than the node has.
     pub(crate) fn differing_views(&self) -> Vec<String> {
         let user = self.scope.user.as_deref();
-        user.map(|user| self.slices.state().samples.differing_for(user)).unwrap_or_default()
+        user.map_or_default(|user| self.slices.state().samples.differing_for(user))
     }
 
     /// Returns true if the last change may have streams that are no longer in the slice.

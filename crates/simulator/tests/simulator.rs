@@ -43,7 +43,7 @@ fn a_cluster_can_be_stopped_anywhere_and_looked_at() {
     let failover = simulation.failovers().unwrap()[0].to_rust().unwrap();
     assert_eq!((&*failover.from, failover.phases.len()), ("A", 5));
     assert!(simulation.drain_transcript().iter().any(|line| line.contains("lacks 2")));
-    assert!(simulation.drain_transcript().is_empty());
+    assert_eq!(simulation.drain_transcript().len(), 0);
     assert_eq!(kinds(&mut simulation), ["event", "event", "event", "rewind", "event"]);
 }
 

@@ -181,7 +181,7 @@ struct EncodedBatch {
 impl EncodedBatch {
     #[expect(clippy::cast_precision_loss, reason = "positions are far below 2^53")]
     fn add_event(&mut self, event: &Event<'_>) {
-        let time = event.time.map(|time| time.to_string()).unwrap_or_default();
+        let time = event.time.map_or_default(|time| time.to_string());
         let texts = [&event.id, event.source, event.event_type, event.subject, &time, &event.data];
         for text in texts {
             self.add(text);

@@ -14,7 +14,7 @@ use anyhow::{Result, bail, ensure};
 
 use crate::{project, shell};
 
-/// The version of trunk, defined only here. 0.22 needs a newer Rust than the workspace.
+/// The version of trunk, defined only here. conda-forge has no later one, and compiling takes minutes.
 const TRUNK: &str = "0.21.14";
 
 /// The version of cargo-fuzz, defined only here.

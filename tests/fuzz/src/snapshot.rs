@@ -40,7 +40,7 @@ pub fn check(bytes: &[u8]) {
 /// Returns bytes with these edits.
 pub(super) fn changed(whole: &[u8], edits: &[u8]) -> Vec<u8> {
     let mut snapshot = whole.to_vec();
-    for edit in edits.chunks_exact(3) {
+    for edit in edits.as_chunks::<3>().0 {
         if snapshot.is_empty() {
             break;
         }

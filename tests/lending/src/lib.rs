@@ -31,6 +31,9 @@
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/server.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../fixtures/released/26a20ce8/programs-rust.md"))]
 
+// As a dependency of the tests alone, it would give a plain build other features, and so a second compilation.
+use everview as _;
+
 #[cfg(test)]
 mod bank;
 #[cfg(test)]
@@ -68,6 +71,7 @@ mod tables;
 #[cfg(test)]
 mod with_cqrs_es;
 #[cfg(test)]
+#[expect(clippy::manual_swap, reason = "its derive writes one")]
 mod with_disintegrate;
 #[cfg(test)]
 mod with_eventually;

@@ -150,7 +150,7 @@ fn SliceBar() -> impl IntoView {
 
 fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, String)> {
     let server = host(&now.url);
-    let problem = now.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
+    let problem = now.problem.as_ref().map_or_default(|problem| format!(" ({problem})"));
     match (now.condition, now.caught_up) {
         (Condition::Live, _) if now.problem.is_some() => {
             Some((Tone::Warn, "connected", format!("Reading from {server}{problem}.")))

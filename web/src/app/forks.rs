@@ -58,9 +58,7 @@ pub(super) fn FuturePanel() -> impl IntoView {
     let panel = NodeRef::<html::Details>::new();
     close_elsewhere(panel);
     let forks = Memo::new(move |_| {
-        store
-            .session
-            .with(|session| session.as_ref().map(|open| open.forks.clone()).unwrap_or_default())
+        store.session.with(|session| session.as_ref().map_or_default(|open| open.forks.clone()))
     });
     let current = Memo::new(move |_| store.fork().map(|fork| fork.number));
     let tree = move || {

@@ -110,7 +110,7 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
                 let OpenView { definition, labels } = open_view.get();
                 let is_label = labels.contains(&why.column);
                 let below = move || loaded.end();
-                let name = row.get_untracked().map(|(view, _)| view).unwrap_or_default();
+                let name = row.get_untracked().map_or_default(|(view, _)| view);
                 let sql = text_at(&definition, &format!("views.{name}.sql")).unwrap_or_default();
                 view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql history below /> }.into_any()
             }
@@ -172,7 +172,7 @@ impl RowHistory {
     }
 
     fn versions(self) -> Vec<Version> {
-        self.page().map(|page| page.versions).unwrap_or_default()
+        self.page().map_or_default(|page| page.versions)
     }
 
     /// Goes back stretch by stretch until some earlier changes are found, or the user stops it.

@@ -33,7 +33,7 @@ pub(crate) fn event_list(
             RowChange::Changed => "",
             RowChange::Removed => "removed",
         };
-        let stream = event.cause.as_ref().map(|cause| &*cause.stream).unwrap_or_default();
+        let stream = event.cause.as_ref().map_or_default(|cause| &*cause.stream);
         let about: Vec<&str> = [stream, change].into_iter().filter(|it| !it.is_empty()).collect();
         let is_cause = event.cause.is_some() || event.cells.iter().any(|it| it.column == column);
         let cells = event.cells.iter().take(MAX_CELLS).enumerate();
@@ -78,7 +78,7 @@ fn changed(
     let before = changed.before.as_deref();
     let by = before.zip(unit).and_then(|(before, unit)| cell_change(before, &changed.text, unit));
     let values = fields_line(before, &changed.text).unwrap_or_else(|| {
-        let before = before.map(|before| format!("{} → ", text(before))).unwrap_or_default();
+        let before = before.map_or_default(|before| format!("{} → ", text(before)));
         before + &text(&changed.text)
     });
     view! {

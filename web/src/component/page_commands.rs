@@ -89,7 +89,7 @@ fn entry(
             let problem = page.with_state(|state| state.connection.as_ref()?.problem.clone());
             pending_details(&command, problem.flatten().as_deref())
         } else {
-            command.reason.as_deref().map(sentence).unwrap_or_default()
+            command.reason.as_deref().map_or_default(sentence)
         }
     };
     view! {

@@ -21,9 +21,7 @@ pub(crate) fn Progress(
 ) -> impl IntoView {
     // Each value is a memo of its own: an element that is drawn ten times a second loses the focus.
     let of = move |text_of: fn(&OpeningState) -> String| {
-        Memo::new(move |_| {
-            opening.with(|opening| opening.as_ref().map(text_of).unwrap_or_default())
-        })
+        Memo::new(move |_| opening.with(|opening| opening.as_ref().map_or_default(text_of)))
     };
     let is_shown = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.is_shown)));
     let can_show = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.can_show)));
@@ -56,7 +54,7 @@ pub(crate) fn Progress(
 }
 
 fn numbers(opening: &OpeningState) -> String {
-    let of = opening.total.map(|total| format!(" of {}", bytes(total))).unwrap_or_default();
+    let of = opening.total.map_or_default(|total| format!(" of {}", bytes(total)));
     let refused = match opening.refused {
         0 => String::new(),
         refused => format!(" · {} refused", grouped(refused)),

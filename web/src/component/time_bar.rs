@@ -233,9 +233,7 @@ fn LogLine(
         )
     });
     let flag = Memo::new(move |_| {
-        session.with(|open| {
-            open.as_ref().map(|open| flag(open, is_live.get(), zone)).unwrap_or_default()
-        })
+        session.with(|open| open.as_ref().map_or_default(|open| flag(open, is_live.get(), zone)))
     });
     let is_away = move || !line.with(|line| line.shows(playhead.get()));
     let is_late = move || LATE < line.with(|line| line.percent(playhead.get()));

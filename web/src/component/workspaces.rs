@@ -23,7 +23,7 @@ pub(crate) fn RecentWorkspaces() -> impl IntoView {
     let store = expect_context::<Store>();
     let listed = store.list_workspaces();
     part(move || {
-        let all = listed.get()?.map(|all| all.workspaces).unwrap_or_default();
+        let all = listed.get()?.map_or_default(|all| all.workspaces);
         (!all.is_empty()).then(|| {
             view! {
                 <section class="recent-workspaces">

@@ -69,8 +69,7 @@ pub(crate) fn title(
     row_groups: &[String],
 ) -> String {
     let name = measure_name(tile, row_groups);
-    let by =
-        |word: &str| tile.split_by().map(|by| format!(" {word} {}", words(by))).unwrap_or_default();
+    let by = |word: &str| tile.split_by().map_or_default(|by| format!(" {word} {}", words(by)));
     let window = Period::ALL.into_iter().find(|period| Some(period.length_ms()) == window_ms);
     capital(&match tile.kind {
         _ if !tile.title.is_empty() => return tile.title.clone(),

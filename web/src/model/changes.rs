@@ -81,7 +81,7 @@ pub(crate) const fn same_ending(left_out: &[String]) -> &'static str {
 /// Returns the fields that have changed within a cell that holds an object or a list, such as the state of
 /// a reducer. Any other cell has none.
 pub(crate) fn changed_fields(before: Option<&str>, after: &str) -> Vec<FieldDifference> {
-    let mut fields = before.map(|before| differing_fields(before, after)).unwrap_or_default();
+    let mut fields = before.map_or_default(|before| differing_fields(before, after));
     fields.retain(|field| !field.path.is_empty());
     fields
 }

@@ -173,7 +173,7 @@ fn outcome(conflict: Json<'_>, [earlier, later]: [String; 2]) -> Option<String> 
 
 fn resolution(resolved: Json<'_>) -> Option<String> {
     let kind = text(resolved, "resolution")?;
-    let with = text(resolved, "command").map(|it| format!(" with {it}")).unwrap_or_default();
-    let by = text(resolved, "by").map(|it| format!(" by {it}")).unwrap_or_default();
+    let with = text(resolved, "command").map_or_default(|it| format!(" with {it}"));
+    let by = text(resolved, "by").map_or_default(|it| format!(" by {it}"));
     Some(format!("{kind}{with}{by}"))
 }

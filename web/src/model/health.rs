@@ -218,7 +218,7 @@ impl Health {
     pub(crate) fn headline(&self) -> String {
         let level = self.level();
         let urgent = self.problems.iter().chain(&self.state).find(|clause| clause.level == level);
-        urgent.map(HealthClause::text).unwrap_or_default()
+        urgent.map_or_default(HealthClause::text)
     }
 }
 

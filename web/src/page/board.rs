@@ -288,7 +288,7 @@ pub(crate) fn BoardPage(name: String) -> impl IntoView {
     let tile = move |index: usize| {
         let areas = [0, 1].map(|layout: usize| {
             Signal::derive(move || {
-                layouts.with(|all| all[layout].get(index).map(TileArea::to_css).unwrap_or_default())
+                layouts.with(|all| all[layout].get(index).map_or_default(TileArea::to_css))
             })
         });
         view! { <TileSlot board_state index wide_area=areas[0] narrow_area=areas[1] /> }

@@ -25,9 +25,9 @@ const MAX_MEGABYTES: u64 = 4_096;
 pub(crate) fn SettingsPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let keeping = Memo::new(move |_| {
-        store.session.with(|session| {
-            session.as_ref().map(|session| session.keeping.clone()).unwrap_or_default()
-        })
+        store
+            .session
+            .with(|session| session.as_ref().map_or_default(|session| session.keeping.clone()))
     });
     let open = move || {
         keeping_badge(&keeping.get()).map(|badge| view! { <p>"The open workspace: "{badge}</p> })

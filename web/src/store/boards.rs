@@ -182,7 +182,7 @@ impl Store {
         }
         if !untrack(|| self.is_server()) {
             let before = all.get_untracked().filter(|all| !all.is_empty());
-            let before = before.map(|all| json(&all)).unwrap_or_default();
+            let before = before.map_or_default(|all| json(&all));
             self.send(Request::KeepBoards { before, after: json(&boards) });
             saving.set(SaveState::Done);
         } else if !matches!(saving.get_untracked(), SaveState::Busy | SaveState::Disputed(..)) {

@@ -123,7 +123,7 @@ impl Store {
 
     /// Returns the positions of the events that a page only predicts.
     pub(crate) fn predicted_events(self) -> Range<u64> {
-        self.session.with(|open| open.as_ref().map(|it| it.predicted.clone()).unwrap_or_default())
+        self.session.with(|open| open.as_ref().map_or_default(|it| it.predicted.clone()))
     }
 
     /// Returns true if a page only predicts the event at a position.
@@ -133,7 +133,7 @@ impl Store {
 
     /// Returns the source's views that are not shown, since only the code of its page or node can fold them.
     pub(crate) fn left_out_views(self) -> Vec<String> {
-        self.session.with(|open| open.as_ref().map(|it| it.left_out.clone()).unwrap_or_default())
+        self.session.with(|open| open.as_ref().map_or_default(|it| it.left_out.clone()))
     }
 
     /// Prepares for the page that the route names, whose first messages open its log.

@@ -165,7 +165,7 @@ impl Store {
 
 pub(crate) fn json(value: &impl Serialize) -> String {
     let value = serde_wasm_bindgen::to_value(value).unwrap_or_default();
-    JSON::stringify(&value).map(String::from).unwrap_or_default()
+    JSON::stringify(&value).map_or_default(String::from)
 }
 
 /// Posts an empty body to a URL that is not a node's, and returns the text of the response.

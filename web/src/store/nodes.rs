@@ -76,7 +76,7 @@ impl Store {
     /// Remembers the nodes of a connection. Leads a key for some views to these, since it opens nothing else.
     pub(super) fn note_connection(self, now: &ConnectionState) {
         let (nodes, absence) = self.connection().with_untracked(|before| {
-            before.as_ref().map(|before| (before.nodes.clone(), before.absence)).unwrap_or_default()
+            before.as_ref().map_or_default(|before| (before.nodes.clone(), before.absence))
         });
         if let Some(server) = self.server().filter(|_| nodes != now.nodes) {
             // If the browser stores nothing, a reload waits for the page's own node.

@@ -189,5 +189,5 @@ fn is_alive(text: &JsString) -> bool {
 /// Returns a message as JSON text, in which none is `null`.
 fn json(message: &impl Serialize) -> JsValue {
     let value = message.serialize(&serde_wasm_bindgen::Serializer::json_compatible());
-    JSON::stringify(&value.unwrap_or_default()).map(Into::into).unwrap_or_default()
+    JSON::stringify(&value.unwrap_or_default()).map_or_default(Into::into)
 }

@@ -63,7 +63,7 @@ impl Store {
         event: Option<u64>,
         signal: Option<&AbortSignal>,
     ) -> Result<DryRun, NodeError> {
-        let query = event.map(|event| format!("?event={event}")).unwrap_or_default();
+        let query = event.map_or_default(|event| format!("?event={event}"));
         let path = format!("/definitions/dry-run{query}");
         self.call_until(signal, "POST", &path, &[], Some(text)).await?.json()
     }

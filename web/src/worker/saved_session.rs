@@ -155,7 +155,7 @@ pub(super) fn source_named(name: String) -> Source {
 
 fn workspace_in(capsule: &Capsule) -> Workspace {
     let boards = capsule.breakpoints.iter().find(|(view, _)| view == BOARDS);
-    let boards = boards.map(|(_, boards)| boards.clone()).unwrap_or_default();
+    let boards = boards.map_or_default(|(_, boards)| boards.clone());
     Workspace::of_file(capsule.definitions.clone(), boards)
 }
 

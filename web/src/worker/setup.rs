@@ -47,7 +47,7 @@ pub(super) fn anchors(forks: &[(u64, ForkPlan)], log: &Log) -> Option<String> {
     let edited = plan.edits.iter().map(|edit| Position::new(edit.after.get() + edit.dropped));
     let events = edited.chain([plan.head]).filter_map(|position| log.get(position));
     let texts = events.map(|event| {
-        let time = event.time.map(|time| time.to_string()).unwrap_or_default();
+        let time = event.time.map_or_default(|time| time.to_string());
         [&time, event.event_type, event.subject, &event.data].join("\n")
     });
     Some(Digest::of(texts.collect::<Vec<_>>().join("\n").as_bytes()).to_string())

@@ -329,7 +329,7 @@ fn a_gzip_bomb_is_given_up_early() {
     std::io::Write::write_all(&mut encoder, &vec![b' '; 100 << 20]).unwrap();
     // The bytes after the bomb do not count for the ratio before they are unpacked.
     let bomb = [encoder.finish().unwrap(), vec![0; 1 << 20]].concat();
-    let error = opened("bomb.gz", &bomb).err().map(|error| error.to_string()).unwrap_or_default();
+    let error = opened("bomb.gz", &bomb).err().map_or_default(|error| error.to_string());
     assert!(error.starts_with("it unpacks to more than 500 times its size"), "{error}");
 }
 

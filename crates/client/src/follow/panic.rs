@@ -69,7 +69,7 @@ mod platform {
     fn record_messages() {
         let earlier = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            let place = info.location().map(|it| format!(" ({it})")).unwrap_or_default();
+            let place = info.location().map_or_default(|it| format!(" ({it})"));
             MESSAGE.set(info.payload_as_str().map(|message| format!("{message}{place}")));
             earlier(info);
         }));

@@ -67,7 +67,7 @@ fn told(resolved: &Resolved) -> Vec<String> {
     let told = resolved.conflicts.iter().map(|conflict| {
         let field = conflict.field.as_deref().unwrap_or("row");
         let versions = conflict.versions.iter().map(|version| {
-            let value = version.value.as_ref().map(Value::to_string).unwrap_or_default();
+            let value = version.value.as_ref().map_or_default(Value::to_string);
             alloc::format!(
                 "{}:{}={value}",
                 version.change.stamp.region.get(),

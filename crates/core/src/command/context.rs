@@ -163,7 +163,7 @@ impl<'a> Context<'a> {
 
     /// Returns true if upcasters may give an event one of these types in the end.
     pub(super) fn may_upcast_to(&self, event: &Event<'_>, types: &[&str]) -> bool {
-        let ends = self.log.map(|log| log.upcast_types(event.event_type)).unwrap_or_default();
+        let ends = self.log.map_or_default(|log| log.upcast_types(event.event_type));
         ends.iter().any(|end| types.contains(&end.as_str()))
     }
 

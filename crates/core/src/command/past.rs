@@ -148,7 +148,7 @@ impl EventStore for Past<'_> {
     }
 
     fn upcast_types(&self, event_type: &str) -> Vec<String> {
-        self.views.map(|engine| engine.upcast_types(event_type)).unwrap_or_default()
+        self.views.map_or_default(|engine| engine.upcast_types(event_type))
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {

@@ -137,7 +137,7 @@ impl QueryWalk<'_> {
                     self.arrange(UseKind::Grouped, key);
                 }
                 for (aggregation, argument) in group.aggregates.calls() {
-                    let argument = argument.map(|it| self.expr(it, &row)).unwrap_or_default();
+                    let argument = argument.map_or_default(|it| self.expr(it, &row));
                     grouped.push(self.tracer.aggregate(aggregation, &argument));
                 }
                 row = grouped;
@@ -153,7 +153,7 @@ impl QueryWalk<'_> {
         for (order, calls) in &window_fns.orders {
             self.sort(order, items);
             for call in calls {
-                let argument = call.argument.map(|at| items[at].clone()).unwrap_or_default();
+                let argument = call.argument.map_or_default(|at| items[at].clone());
                 row[items.len() + call.number] = match call.function {
                     WindowFunction::Aggregate(kind) => self.tracer.aggregate(kind, &argument),
                     _ => argument,

@@ -166,7 +166,7 @@ impl Engine {
     /// Returns a snapshot like [`Engine::snapshot_of_views`] that is larger, but smaller after gzip.
     pub fn uncompressed_snapshot_of_views(&mut self) -> Vec<u8> {
         let pack = |it: Vec<u8>| packed::pack_with(packed::uncompressed, MAGIC, VERSION, &it);
-        self.snapshot_content(&[], None).map(pack).unwrap_or_default()
+        self.snapshot_content(&[], None).map_or_default(pack)
     }
 
     /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](crate::Log::is_window), which
@@ -188,7 +188,7 @@ impl Engine {
 
     fn snapshot_with(&mut self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
         let content = self.snapshot_content(events, streams);
-        content.map(|content| packed::pack(MAGIC, VERSION, &content)).unwrap_or_default()
+        content.map_or_default(|content| packed::pack(MAGIC, VERSION, &content))
     }
 
     fn snapshot_content(&mut self, events: &[u8], streams: Option<&NameTable>) -> Option<Vec<u8>> {

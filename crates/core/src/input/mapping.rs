@@ -546,7 +546,7 @@ impl CompiledMapping {
     }
 
     fn field(&self, role: EnvelopeRole) -> String {
-        self.paths[role as usize].as_ref().map(|path| path.join(".")).unwrap_or_default()
+        self.paths[role as usize].as_ref().map_or_default(|path| path.join("."))
     }
 
     fn missing(&self, role: EnvelopeRole) -> RefuseReason {

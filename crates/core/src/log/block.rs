@@ -371,7 +371,7 @@ impl<'a> BlockEvent<'a> {
     }
 
     pub(super) fn time_format(self, automaton: &FieldAutomaton) -> TimeFormat {
-        automaton.format(self.layout.envelope.format).map(|format| format.times).unwrap_or_default()
+        automaton.format(self.layout.envelope.format).map_or_default(|format| format.times)
     }
 
     /// Finds a top-level field. It has the same place in all events of one layout.

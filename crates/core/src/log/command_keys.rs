@@ -160,7 +160,7 @@ impl Log {
                     keys.push(key);
                 } else {
                     let event = self.get(self.position_of(keys.hashes.len()));
-                    let key = event.as_ref().map(Event::carried_key).unwrap_or_default();
+                    let key = event.as_ref().map_or_default(Event::carried_key);
                     keys.push(FieldValue::Text(key.as_bytes()));
                 }
             }

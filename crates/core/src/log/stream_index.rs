@@ -150,7 +150,7 @@ impl Log {
             if let Some(key) = id.and_then(key_of_id) {
                 index.keys.push(key);
             } else {
-                let id = id.map(FieldValue::name).unwrap_or_default();
+                let id = id.map_or_default(FieldValue::name);
                 index.keys.push(FieldValue::Text(key_in_id(&id).as_bytes()));
             }
         }

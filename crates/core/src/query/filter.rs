@@ -96,7 +96,7 @@ impl QueryFilter {
             let mut condition = sql::parse_expr(text)?.in_enum_order(&labels)?;
             condition.mark_integer_divisions(&|name| {
                 let found = column(name, view, columns);
-                found.map(|it| NumberType::of_column(source.numbers, it)).unwrap_or_default()
+                found.map_or_default(|it| NumberType::of_column(source.numbers, it))
             });
             filter.add_sql(&condition, view, columns, dictionary)?;
         }

@@ -127,7 +127,7 @@ impl CompiledQuery {
         let hides_key = selection.hides_key_of(source.query) && !selection.is_computed();
         let mut sort_terms = match &order {
             ReadOrder::Terms(terms) => terms.clone(),
-            ReadOrder::View => source.query.map(Dataflow::all_terms).unwrap_or_default().to_vec(),
+            ReadOrder::View => source.query.map_or_default(Dataflow::all_terms).to_vec(),
         };
         for term in sort_terms.iter().filter(|_| read.order.is_some()) {
             source.table.sorted_columns.add(term.column);

@@ -68,7 +68,7 @@ impl Table {
 
     /// Puts the order back. The rows must be the same as when it was taken.
     pub(crate) fn put_order(&mut self, order: Option<SortedList<Slot>>) {
-        self.order.rows = order.map(OnceCell::from).unwrap_or_default();
+        self.order.rows = order.map_or_default(OnceCell::from);
     }
 
     /// Follows a settling in which so many rows were added or removed.

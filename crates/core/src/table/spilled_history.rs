@@ -138,7 +138,8 @@ impl SpilledHistory {
         };
         let before = self.runs.len();
         let numbers = (self.len()..).step_by(RUN_BLOCKS);
-        self.runs.extend(numbers.zip(blocks.chunks_exact(RUN_BLOCKS)).take(wanted).map_while(run));
+        let whole_runs = blocks.as_chunks::<RUN_BLOCKS>().0.iter().map(|run| &run[..]);
+        self.runs.extend(numbers.zip(whole_runs).take(wanted).map_while(run));
         let spilled = self.runs.len() - before;
         blocks.drain(..spilled * RUN_BLOCKS);
         spilled > 0

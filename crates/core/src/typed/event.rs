@@ -73,7 +73,7 @@ impl EventData<'_> {
     #[inline]
     fn read_in_place<T>(self, decode: impl FnOnce(DatumReader<'_>) -> Option<T>) -> Option<T> {
         let Self::InLog(ProjectorInput { log, block, event, .. }) = self else { return None };
-        let in_block = Some(block.event(event.index)).filter(|_| !event.may_be_upcast)?;
+        let in_block = (!event.may_be_upcast).then(|| block.event(event.index))?;
         let mut buffer = FieldBuffer::default();
         let fields = buffer.take(in_block.data_width());
         for (field, (name, value)) in fields.iter_mut().zip(in_block.flat_data(log.automaton())?) {

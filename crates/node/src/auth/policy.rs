@@ -314,7 +314,7 @@ impl Identity {
     pub(crate) fn scope(&self) -> Option<AccessScope> {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
         let user = (self.grant.role == Role::User).then(|| self.name.clone());
-        let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
+        let groups = user.as_ref().map_or_default(|_| self.grant.groups.clone());
         let has_slice = user.is_some() || !streams.is_empty();
         has_slice.then_some(AccessScope { user, groups, streams, views })
     }

@@ -135,7 +135,7 @@ pub(super) fn read_or_skip(
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, LogError> {
-    postcard::to_allocvec(value).map_err(|error| LogError::Other(error.to_string().into()))
+    postcard::to_vec(value).map_err(|error| LogError::Other(error.to_string().into()))
 }
 
 pub(super) fn hash(bytes: &[u8]) -> EntryHash {

@@ -171,6 +171,6 @@ fn redirect_to_slash(request: &Request) -> Option<Redirect> {
     }
     let OriginalUri(url) = request.extensions().get()?;
     let prefix = url.path().rsplit('/').next().filter(|segment| !segment.is_empty())?;
-    let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let query = url.query().map_or_default(|query| format!("?{query}"));
     Some(Redirect::temporary(&format!("./{prefix}/{query}")))
 }

@@ -480,7 +480,7 @@ impl EventLog for SqliteLog {
     }
 
     fn lead(&mut self) -> Result<Term, LogError> {
-        let marked = self.watermark.as_ref().map(Watermark::epoch).unwrap_or_default();
+        let marked = self.watermark.as_ref().map_or_default(Watermark::epoch);
         let term = new_term(self.stored.epoch().max(marked), self.end.position)?;
         if self.is_disk_full {
             // It is written when there is room, before its first event.

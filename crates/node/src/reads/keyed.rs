@@ -124,7 +124,7 @@ impl KeyedSubscription {
 }
 
 fn columns(engine: &Engine, selection: &Selection) -> Columns {
-    engine.view(selection.view()).map(Columns::from).unwrap_or_default()
+    engine.view(selection.view()).map_or_default(Columns::from)
 }
 
 impl Drop for KeyedFollower {

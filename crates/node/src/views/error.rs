@@ -30,7 +30,7 @@ pub enum FoldError {
     #[error("the event index of the log was removed meanwhile")]
     IndexRemoved,
     #[error("the event index of the log: {0}")]
-    IndexDamaged(postcard::Error),
+    IndexDamaged(postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>),
 }
 
 impl From<DefineError> for FoldError {

@@ -116,9 +116,9 @@ impl EventIndexBlock {
         let times = self.times.iter();
         let mut step = step;
         let steps: Vec<_> = times.map(|time| time.map(&mut step)).collect();
-        let span = postcard::to_allocvec(&self.span());
-        let streams = postcard::to_allocvec(&self.streams);
-        [span, postcard::to_allocvec(&steps), streams, postcard::to_allocvec(&self.inserts)]
+        let span = postcard::to_vec(&self.span());
+        let streams = postcard::to_vec(&self.streams);
+        [span, postcard::to_vec(&steps), streams, postcard::to_vec(&self.inserts)]
             .map(Result::unwrap_or_default)
     }
 }

@@ -201,7 +201,7 @@ impl SliceRelations {
 /// The patterns of keys and tokens.
 impl SliceRelations {
     fn with_index<T: Default>(&self, task: impl FnOnce(&mut SliceIndex) -> T) -> T {
-        self.slices.state().index.as_mut().map(task).unwrap_or_default()
+        self.slices.state().index.as_mut().map_or_default(task)
     }
 
     pub(crate) fn has_patterns(&self) -> bool {

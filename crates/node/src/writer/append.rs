@@ -51,7 +51,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 });
             }
         }
-        let last = append.events.last().map(|(event, _)| event.subject.clone()).unwrap_or_default();
+        let last = append.events.last().map_or_default(|(event, _)| event.subject.clone());
         let start = group.len();
         let mut positions = Vec::with_capacity(append.events.len());
         group.drafts.reserve(append.events.len());

@@ -90,7 +90,7 @@ pub(super) fn of_tile(
         reaction(&name, with_message.as_deref().unwrap_or(sql), url)
     };
     let plan = watched_plan(pass, tile)?;
-    let group = plan.group.as_ref().map(|it| sql_name(&it.name) + ", ").unwrap_or_default();
+    let group = plan.group.as_ref().map_or_default(|it| sql_name(&it.name) + ", ");
     if plan.time_basis.is_none() {
         let sql = format!("{}\nHAVING {} {beyond}", plan.select(None), plan.value());
         return Ok(TileAnswer::Alert { toml: posting(&sql, &group), name });

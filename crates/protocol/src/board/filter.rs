@@ -101,7 +101,7 @@ impl<'a> FilterPushdown<'a> {
     /// Takes the restrictions for which a view has a column. Returns their conditions.
     pub(super) fn take_for_view(&mut self, name: &str, alias: Option<&str>) -> Vec<String> {
         let Some(view) = self.engine.view(name) else { return Vec::new() };
-        let prefix = alias.map(|alias| sql_name(alias) + ".").unwrap_or_default();
+        let prefix = alias.map_or_default(|alias| sql_name(alias) + ".");
         let qualified = |column: &str| format!("{prefix}{}", sql_name(column));
         take(&mut self.pending, |restriction| match restriction {
             RowRestriction::Values { column, values } => {

@@ -93,7 +93,7 @@ pub(super) fn row_groups(engine: &Engine, name: &str) -> Vec<String> {
     let is_single = |part: &String| ["subject", "id", "position"].contains(&part.as_str());
     let is_grouped = table(engine, name).is_some_and(|it| !it.key.iter().any(is_single));
     let view = engine.view(name).filter(|_| is_grouped);
-    view.map(|view| view.columns()[..view.key_columns()].into()).unwrap_or_default()
+    view.map_or_default(|view| view.columns()[..view.key_columns()].into())
 }
 
 /// Returns the expressions with which one part of a view's clauses, such as `add`, changes a column.

@@ -41,7 +41,7 @@ fn row(delta: &Delta) -> DiffRow {
             (RowChange::Changed, cells)
         }
         (None, Some(row)) => (RowChange::Added, plain(row)),
-        (before, _) => (RowChange::Removed, before.as_ref().map(plain).unwrap_or_default()),
+        (before, _) => (RowChange::Removed, before.as_ref().map_or_default(plain)),
     };
     DiffRow { key: text_from_key(&delta.key), change, cells }
 }

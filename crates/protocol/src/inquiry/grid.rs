@@ -98,5 +98,5 @@ pub fn found_page(
 pub(super) fn all_rows(engine: &mut Engine, query: &ViewQuery) -> Option<Vec<Row>> {
     let view = engine.view(&query.view)?;
     let Some(selection) = selection(view, query) else { return Some(view.rows().collect()) };
-    Some(engine.find(&selection, None).map(|found| found.rows).unwrap_or_default())
+    Some(engine.find(&selection, None).map_or_default(|found| found.rows))
 }

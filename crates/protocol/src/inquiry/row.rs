@@ -200,7 +200,7 @@ fn cells(delta: &Delta, columns: &[String]) -> (RowChange, Vec<VersionCell>) {
             };
             (RowChange::Changed, delta.columns().filter_map(cell).collect())
         }
-        (None, after) => (RowChange::Added, after.as_ref().map(whole_row).unwrap_or_default()),
+        (None, after) => (RowChange::Added, after.as_ref().map_or_default(whole_row)),
         (Some(before), None) => (RowChange::Removed, whole_row(before)),
     }
 }

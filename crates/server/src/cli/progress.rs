@@ -103,7 +103,7 @@ impl TaskBar {
     pub(crate) fn tick(&mut self) {
         let Self { bar, lines: Some(lines) } = self else { return };
         lines.show(|_| {
-            let total = bar.length().map(|total| format!(" of {total}")).unwrap_or_default();
+            let total = bar.length().map_or_default(|total| format!(" of {total}"));
             format!("everview: {}{total} {}", bar.position(), bar.message())
         });
     }

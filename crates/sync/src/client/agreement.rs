@@ -83,7 +83,7 @@ impl ViewAgreement {
     }
 
     fn merge_outdated(&mut self) {
-        let mut all = self.outdated.as_ref().map(|(_, views)| views.clone()).unwrap_or_default();
+        let mut all = self.outdated.as_ref().map_or_default(|(_, views)| views.clone());
         for view in self.by_projectors.iter().chain(&self.by_other_events) {
             if !all.contains(view) {
                 all.push(view.clone());

@@ -72,7 +72,7 @@ impl Merger {
             engine.receive_in(epoch, &mut self.reader, lines.as_bytes());
             return None;
         }
-        let mut latest = self.order.last().map(|key| key.0).unwrap_or_default();
+        let mut latest = self.order.last().map_or_default(|key| key.0);
         let keyed = |(position, line): (u64, &str)| {
             let stamp = EventStamp::of(line).map_or(latest, |stamp| (stamp.time, stamp.region));
             latest = latest.max(stamp);

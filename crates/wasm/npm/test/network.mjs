@@ -83,7 +83,7 @@ export class Network {
       await this.hold(line);
       const bytes = this.change(Buffer.concat([first, from.read() ?? Buffer.alloc(0)]), line);
       const end = this.cuts(line) ? bytes.length >> 1 : bytes.length;
-      for (let at = 0; at < end && !answer.destroyed; ) {
+      for (let at = 0; at < end && !answer.destroyed;) {
         const piece = bytes.subarray(at, Math.min(end, at + this.rate / 10));
         at += piece.length;
         await new Promise((resolve) => answer.write(piece, resolve));

@@ -36,7 +36,7 @@ test("schemas type deciders and rows", (context) => {
     ['=== "Spent"', '=== "Spend"'],
   ]) {
     project.write("app.ts", changed(...mistake));
-    project.run(TSC, 1);
+    project.run(TSC, 2);
   }
 });
 
@@ -113,7 +113,7 @@ test("tables have typed rows, and a test fills them without a database", async (
     export const estimate = (db: import("everview").Everview<{ views: object; commands: { Like: object } }>) =>
       db.send("Estimate", "issues/1", {}, { expect: [{ type: "issues.updated" }], post: async () => {} });`;
   project.write("app.ts", text.replace('stream: "owner"', 'stream: "onwer"'));
-  project.run(TSC, 1);
+  project.run(TSC, 2);
   project.write("app.ts", text);
   assert.equal(project.run(TSC), "");
   const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));

@@ -62,7 +62,7 @@ async function longestWait(work: () => Promise<unknown>): Promise<number> {
       `/commands/PlaceOrder?stream=own-${orders}`,
       JSON.stringify({ customer: USER, region: "north" }),
     );
-    for (let text = ""; !text.includes(`"own-${orders}"`); ) {
+    for (let text = ""; !text.includes(`"own-${orders}"`);) {
       const { value } = await slice.read();
       assert(value !== undefined, "the slice stays connected");
       text = text.slice(-100) + value;

@@ -276,7 +276,7 @@ async function sumOf(node: Node, streams: string[]) {
   const request = { method: "POST", headers: { ...headers, "content-type": "application/json" } };
   const body = JSON.stringify(Object.fromEntries(streams.map((stream) => [stream, 1])));
   const reader = (await fetch(`${node.url}/slice?after=0`, { ...request, body })).body?.getReader();
-  for (let text = ""; ; ) {
+  for (let text = ""; ;) {
     text += Buffer.from((await reader?.read())?.value ?? assert.fail(text));
     const [, sum] = text.match(/"sum":"(\w{32})"/) ?? [];
     if (sum) return reader?.cancel().then(() => BigInt(`0x${sum}`)) ?? 0n;

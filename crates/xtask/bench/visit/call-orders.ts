@@ -116,7 +116,7 @@ export class OrderFold {
   pull(): Promise<void> {
     this.#pulling = this.#pulling.then(async () => {
       const changes: Changes = new Map();
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         const page = (await this.#backend?.pull(this.#cursor)) as { events: OrderEvent[]; hasMore: boolean };
         this.#fold(page.events, changes);
         this.#cursor = page.events.at(-1)?.cursor ?? this.#cursor;

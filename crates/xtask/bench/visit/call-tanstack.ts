@@ -9,7 +9,7 @@ const LEXICAL = { stringSort: "lexical" } as const;
 export function open(backend: Backend | undefined): Store {
   let source: Parameters<SyncConfig<Order, string>["sync"]>[0];
   const fold: OrderFold = new OrderFold(backend, (changes) => {
-    source.begin({ immediate: true });
+    source.begin();
     for (const [key, isNew] of changes) {
       source.write({ type: isNew ? "insert" : "update", value: fold.orders.get(key) as Order });
     }

@@ -30,7 +30,7 @@ pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
 fn against_order(files: &[(&str, String)], root: &str, order: &str) -> Vec<String> {
     let rank_of = |module: &str| order.split(' ').position(|known| known == module);
     let lib = files.iter().find(|(file, _)| file.strip_prefix(root) == Some("lib.rs"));
-    let exports = lib.map(|(_, text)| paths(text)).unwrap_or_default();
+    let exports = lib.map_or_default(|(_, text)| paths(text));
     // `crate::Engine` is an import of the module from which `lib.rs` has that name.
     let origins: BTreeMap<&str, &str> = exports
         .iter()

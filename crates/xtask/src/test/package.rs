@@ -1,30 +1,18 @@
 //! Tests of the npm package, installed from its tarball.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs};
 
 use anyhow::{Result, anyhow};
 
 use super::count::Runner;
 use super::gate::Gate;
-use crate::programs::{self, Origin, Program};
-use crate::{chromium, cluster, last_release, node, npm, project, shell};
+use crate::{chromium, cluster, last_release, node, npm, programs, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
     ["--test", "--test-reporter=spec", "--test-concurrency=2", "--test-timeout=900000"];
-
-/// The newest release of Node.js with long-term support.
-pub(super) const NEWEST_NODE: Program = Program {
-    name: "Node.js 26",
-    file: "node",
-    find_installed: |file| {
-        let version = shell::try_output(shell::command(file).arg("--version"))?;
-        shell::find(file).filter(|_| version.starts_with("v26."))
-    },
-    origins: &[Origin::Conda { package: "nodejs", version: "26" }],
-};
 
 const TEST_SUFFIX: &str = ".test.mjs";
 
@@ -115,30 +103,6 @@ fn promise_tests(gate: &mut Gate) -> Result<Command> {
     let mut test = project_tests(gate, "promises")?;
     test.env("EVERVIEW", server).env("TARBALLS", tarballs);
     Ok(test)
-}
-
-/// Repeats the tests of the package, which otherwise run on the Node.js of the machine.
-pub(super) fn on_newest_node(gate: &mut Gate) -> Result<()> {
-    let node = NEWEST_NODE.require()?;
-    for tests in [quick_tests, slow_tests, promise_tests] {
-        let mut test = with_node(&node, &tests(gate)?)?;
-        gate.run(Runner::Node, &mut test)?;
-    }
-    Ok(())
-}
-
-/// Returns a command of Node.js for another Node.js, which also comes first on its `PATH`.
-fn with_node(node: &Path, command: &Command) -> Result<Command> {
-    let mut other = Command::new(node);
-    other.args(command.get_args());
-    other.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    if let Some(folder) = command.get_current_dir() {
-        other.current_dir(folder);
-    }
-    let path = env::var_os("PATH").unwrap_or_default();
-    let folders = node.parent().map(Path::to_owned).into_iter().chain(env::split_paths(&path));
-    other.env("PATH", env::join_paths(folders)?);
-    Ok(other)
 }
 
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {

@@ -143,8 +143,6 @@ pub(super) const FULL: &[Step] = &[
         package::in_hosts,
     )
     .needs(&[CHROMIUM, FIREFOX, WEBKIT, XVFB]),
-    step("newest-node", "`npm` and `promises` on the newest Node.js", package::on_newest_node)
-        .needs(&[CHROMIUM, package::NEWEST_NODE]),
     step("component", "the WebAssembly component, from Python", wasm::component).needs(&[PYTHON]),
     step("small", "a module without SQL is small", wasm::small),
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),

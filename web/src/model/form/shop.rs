@@ -42,5 +42,5 @@ pub(crate) fn commands() -> Vec<OfferedCommand> {
 /// Returns example data for a command, as JSON.
 pub(crate) fn example(command: &OfferedCommand) -> String {
     let filled = CommandDraft::for_stream(FIRST_ORDER).fill(command);
-    filled.map(|command| command.data).unwrap_or_default()
+    filled.map_or_default(|command| command.data)
 }

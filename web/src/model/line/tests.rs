@@ -1,5 +1,3 @@
-#![expect(clippy::float_cmp, reason = "ends are exact")]
-
 use proptest::prelude::*;
 
 use super::*;

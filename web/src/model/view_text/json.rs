@@ -53,7 +53,7 @@ fn value(json: Json<'_>) -> String {
 /// See [`super::with_view`].
 pub(super) fn with_view(text: &str, name: &str, declaration: Option<&str>) -> String {
     let Ok(file) = Json::parse(text) else { return text.into() };
-    let declared = declaration.map(compact_json).unwrap_or_default();
+    let declared = declaration.map_or_default(compact_json);
     let new = part_of(&declared, "views").into_iter().flat_map(Json::members);
     let layout = Layout { is_indented: file.text().contains('\n') };
     let new = new.map(|(name, view)| layout.member(&name, &layout.view(view))).collect();

@@ -117,7 +117,7 @@ impl Decision {
 
 fn as_json<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     let value: JsValue = serde_wasm_bindgen::preserve::deserialize(from)?;
-    Ok(JSON::stringify(&value).map(String::from).unwrap_or_default())
+    Ok(JSON::stringify(&value).map_or_default(String::from))
 }
 
 /// The reactions, those that fail first.

@@ -86,11 +86,7 @@ pub(super) fn TileAlerts(slot_of: Slot) -> impl IntoView {
     let store = slot.board_state.store();
     // Only a node calls webhooks; a capsule merely has the views.
     let alerts = Memo::new(move |_| {
-        slot.content
-            .get()
-            .filter(|_| store.is_server())
-            .map(|it| it.reading.alerts)
-            .unwrap_or_default()
+        slot.content.get().filter(|_| store.is_server()).map_or_default(|it| it.reading.alerts)
     });
     let ending = RwSignal::new(None::<String>);
     let line = move |alert: TileAlert| {

@@ -36,7 +36,7 @@ impl BoardState {
             _ if is_proposed => ("Proposed from the views · operators can change it", none, false),
             _ if self.store().is_server() => {
                 let (by, time) = boards.saved.with(|saved| (saved.by.clone(), saved.time_ms));
-                let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
+                let by = by.map_or_default(|by| format!(" by {by}"));
                 let date = self.zone().date(time.unwrap_or_default());
                 let more = format!(
                     "Saved{by} on {}, {}. Everyone who may read the log sees it.",
@@ -91,7 +91,7 @@ pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
             .outline
             .with_untracked(|it| it.as_ref().map(|it| it.views.clone()))
             .unwrap_or_default();
-        let measure = views.first().map(ViewFacts::measure).unwrap_or_default();
+        let measure = views.first().map_or_default(ViewFacts::measure);
         let tile = TileSpec { measure, ..TileSpec::default() };
         board_state.begin_draft(tile);
     };

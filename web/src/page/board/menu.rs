@@ -166,7 +166,7 @@ fn choose_kind(slot: Slot, kind: Kind) {
     let tile = slot.tile.get_untracked();
     let mut range = untrack(|| board_state.range());
     if kind != Kind::Query || range.span.is_none() && range.filters.is_empty() {
-        let sql = slot.content.get_untracked().map(|it| it.reading.sql).unwrap_or_default();
+        let sql = slot.content.get_untracked().map_or_default(|it| it.reading.sql);
         return board_state.change_tile(index, &|tile| set_kind(tile, kind, &sql));
     }
     range.span = None;
@@ -193,10 +193,9 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         view! { <button type="button" class="tab" aria-pressed=pressed on:click=choose>{name}</button> }
     };
     let period = Memo::new(move |_| board_state.contents.with(|it| it.last.period));
-    let times =
-        Memo::new(move |_| slot.content.get().map(|it| it.reading.times).unwrap_or_default());
+    let times = Memo::new(move |_| slot.content.get().map_or_default(|it| it.reading.times));
     let row_groups =
-        Memo::new(move |_| slot.content.get().map(|it| it.reading.row_groups).unwrap_or_default());
+        Memo::new(move |_| slot.content.get().map_or_default(|it| it.reading.row_groups));
     let choices = move || {
         let tile = slot.tile.get();
         let views = board_state

@@ -68,8 +68,8 @@ pub(super) fn heading(tile: &TileSpec, shown: Option<&ShownTile>) -> String {
         Some(TileContent::Lines { window_ms, .. }) => *window_ms,
         _ => None,
     };
-    let row_groups = shown.map(|shown| &*shown.reading.row_groups).unwrap_or_default();
-    title(tile, shown.map(|shown| shown.period).unwrap_or_default(), window, row_groups)
+    let row_groups = shown.map_or_default(|shown| &*shown.reading.row_groups);
+    title(tile, shown.map_or_default(|shown| shown.period), window, row_groups)
 }
 
 /// Returns true if words such as "today" and "last" are true of a tile's range. They need a real clock.

@@ -39,7 +39,7 @@ pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl 
             it.filters.push(filter);
         });
     };
-    let filters = Memo::new(move |_| building.draft.get().map(|it| it.filters).unwrap_or_default());
+    let filters = Memo::new(move |_| building.draft.get().map_or_default(|it| it.filters));
     let chip = move |filter: String| {
         let words = Comparison::in_words(&filter);
         let remove = move |_| {

@@ -74,7 +74,7 @@ impl FileOpener {
     /// Reads on with the latest mapping whose fields the file has, or else asks for one.
     pub(super) fn recall_mapping(&mut self) -> Result<OpeningStep, OpeningError> {
         let mut question = Box::new(self.question());
-        let stored = self.workspace.as_ref().map(|it| it.mappings.clone()).unwrap_or_default();
+        let stored = self.workspace.as_ref().map_or_default(|it| it.mappings.clone());
         let trusted =
             stored.iter().filter(|_| self.stored_mapping == StoredMappingUse::Applied).cloned();
         let mut known = trusted.chain(self.confirmed_mappings());

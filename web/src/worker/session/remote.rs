@@ -262,7 +262,7 @@ impl Session {
 
     /// Notes that the node that was asked has no current head, and turns to the next one.
     fn lose_node(&mut self, problem: String, now: Timestamp) {
-        let nodes = self.mode.server().map(|it| it.nodes().to_vec()).unwrap_or_default();
+        let nodes = self.mode.server().map_or_default(|it| it.nodes().to_vec());
         let Some(remote) = self.mode.remote_mut() else { return };
         if remote.next == remote.node || remote.problem.is_none() {
             remote.problem = Some(problem);

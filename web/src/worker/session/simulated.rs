@@ -52,7 +52,7 @@ impl Session {
     /// Returns the positions of conflicts between regions, after a position of the log itself.
     pub(super) fn conflicts_after(&self, after: u64) -> Onsets {
         let cluster = self.mode.cluster().filter(|_| self.fork_set.current().is_none());
-        let positions = cluster.map(|cluster| cluster.conflicts_after(after)).unwrap_or_default();
+        let positions = cluster.map_or_default(|cluster| cluster.conflicts_after(after));
         Onsets { positions, reached: self.fork_set.engine().head().get() }
     }
 

@@ -43,7 +43,7 @@ pub(super) async fn inquire(
     let json = serde_wasm_bindgen::to_value(question).ok().and_then(|it| JSON::stringify(&it).ok());
     let json = json.ok_or_else(|| InquiryError::Refused("a number is too large".into()))?;
     let json = String::from(js_sys::encode_uri_component(&String::from(json)));
-    let at = at.map(|at| format!("&at={at}")).unwrap_or_default();
+    let at = at.map_or_default(|at| format!("&at={at}"));
     let is_short = matches!(question, Question::Head { .. });
     let timeout_ms = if is_short { TIMEOUT_MS.0 } else { TIMEOUT_MS.1 };
     let result = get(&format!("{node}/inquiry?question={json}{at}"), timeout_ms).await;

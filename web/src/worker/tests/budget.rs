@@ -113,7 +113,7 @@ fn a_file_is_read_within_the_budget_and_as_far_as_there_is_memory() {
 #[test]
 fn a_file_that_is_known_to_be_too_long_is_refused_before_it_is_read() {
     let mut opening = FileOpener::new("long.ndjson".into(), None, Some(20 << 30), 0.0);
-    let error = opening.step(None).err().map(|error| error.to_string()).unwrap_or_default();
+    let error = opening.step(None).err().map_or_default(|error| error.to_string());
     assert!(error.starts_with("it has 20480 MB, and 16384 MB are the most"), "{error}");
     let mut opening = FileOpener::new("packed.gz".into(), None, Some(15 << 30), 0.0);
     assert!(matches!(opening.step(None), Ok(OpeningStep::Hungry)));

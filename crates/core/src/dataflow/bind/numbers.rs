@@ -35,6 +35,6 @@ impl SelectNames<'_> {
             return of_input.unwrap_or_default();
         }
         let alias = self.alias(name).filter(|_| may_be_alias);
-        alias.map(|it| it.number_type(&|name| self.number_type_of(name, false))).unwrap_or_default()
+        alias.map_or_default(|it| it.number_type(&|name| self.number_type_of(name, false)))
     }
 }

@@ -111,7 +111,7 @@ impl JoinSide {
             value.as_ref().map_or(Some(Cell::UNREADABLE), |value| search.dictionary.find(value))
         };
         let equal: Option<Vec<Cell>> = equal.iter().map(cell).collect();
-        let slots = equal.map(|equal| self.rows_like(&equal, &mut search.work)).unwrap_or_default();
+        let slots = equal.map_or_default(|equal| self.rows_like(&equal, &mut search.work));
         let partner = |slot| {
             let (key, cells) = self.stored(slot);
             row.with(search.pattern(key), search.pattern(cells))

@@ -77,7 +77,7 @@ impl Engine {
             }
         }
         let index = all.iter().position(|it| it.name == view);
-        index.map(|index| layouts.swap_remove(index)).unwrap_or_default()
+        index.map_or_default(|index| layouts.swap_remove(index))
     }
 
     /// Returns an engine with the same views, also those written in Rust, and no events.

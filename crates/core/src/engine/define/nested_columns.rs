@@ -101,7 +101,7 @@ impl From<View<'_>> for Columns {
 impl Engine {
     /// Returns the [`View::nested_columns`] of a view, or none if there is no such view.
     pub fn nested_columns(&self, view: &str) -> Vec<usize> {
-        self.view(view).map(View::nested_columns).unwrap_or_default()
+        self.view(view).map_or_default(View::nested_columns)
     }
 
     /// Returns the nested columns in the result of [`Engine::aggregate`]. Invalid aggregates have
@@ -110,7 +110,7 @@ impl Engine {
         let bind = |view: View<'_>| {
             bind_aggregates(aggregates, view.state.shape(), &mut Dictionary::default()).ok()
         };
-        self.view(view).and_then(bind).map(|(query, _)| nested(&query.nesting)).unwrap_or_default()
+        self.view(view).and_then(bind).map_or_default(|(query, _)| nested(&query.nesting))
     }
 }
 

@@ -177,7 +177,7 @@ impl Engine {
         if MAX_ROWS < slots.len() {
             return Err(LookupError::TooManyRows(name.into()));
         }
-        let nested = self.view(name).map(crate::engine::View::nested_columns).unwrap_or_default();
+        let nested = self.view(name).map_or_default(crate::engine::View::nested_columns);
         let mut rows = Vec::new();
         for cells in slots.iter().filter_map(|slot| state.table.row(*slot)) {
             let cells = self.views.dictionary.values(cells);

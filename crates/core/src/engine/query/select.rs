@@ -44,7 +44,7 @@ impl PrivateSelect {
         own.views.budget.chosen =
             Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
         let filtered = engine.index(selection.filtered_name());
-        let columns = filtered.map(|view| &*engine.all[view].table.columns).unwrap_or_default();
+        let columns = filtered.map_or_default(|view| &*engine.all[view].table.columns);
         let filtering = selection.subquery_select_over(columns);
         let in_condition = |error| selection.place_in_condition(error, columns);
         if let Some(sql) = &selection.select {

@@ -180,7 +180,7 @@ impl Engine {
             CountedRows::SourcesOfView(view) => alloc::vec![(*view, all_rows(*view))],
             CountedRows::SourcesOfSelect(selection) => {
                 let select = PrivateSelect::new(selection, &self.views);
-                select.map(|select| select.source_requests(&self.views)).unwrap_or_default()
+                select.map_or_default(|select| select.source_requests(&self.views))
             }
             CountedRows::OwnRows { view, group_column } => {
                 let rows = self.stale_in(*view, &all_rows(*view), &mut search);

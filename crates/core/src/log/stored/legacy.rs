@@ -165,7 +165,7 @@ impl Log {
         let event_type = self.types.name(blob.code(self.types.len())?).to_string().into();
         let source = blob.code(self.sources.len())?;
         let has_time = blob.code(2)? == 1;
-        let time = Some(Timestamp::from_micros(blob.signed()?)).filter(|_| has_time);
+        let time = has_time.then_some(Timestamp::from_micros(blob.signed()?));
         let data = blob.index()?..blob.index()?;
         let id = blob.doubled_text()?;
         let raw = blob.doubled_text()?;

@@ -245,7 +245,7 @@ impl KeySource {
         // The rest of the URL may have a password or a key.
         let host = address.host().unwrap_or_default();
         let path = address.path();
-        let port = address.port().map(|port| format!(":{port}")).unwrap_or_default();
+        let port = address.port().map_or_default(|port| format!(":{port}"));
         get().map_err(|error| IssuerError::Fetch {
             url: format!("{host}{port}{path}"),
             reason: http_client::reason(&*error),

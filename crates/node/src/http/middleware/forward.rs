@@ -167,7 +167,7 @@ impl Forwarder {
         own: Option<Arc<Certificate>>,
         settings: Option<&SharedLog>,
     ) -> Result<Self, CertificateError> {
-        let (trusted, shown) = settings.map(SharedLog::files_for_nodes).unwrap_or_default();
+        let (trusted, shown) = settings.map_or_default(SharedLog::files_for_nodes);
         // They are read again for each write, which would be too late to find a mistake.
         config_for_nodes(trusted.as_deref(), None, shown.as_deref())?;
         Ok(Self { own, trusted, shown, printed: Mutex::default() })

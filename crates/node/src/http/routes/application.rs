@@ -66,7 +66,7 @@ pub(super) async fn commands(
     });
     // A node that is cut off may have missed an erasure, so only those that run are asked.
     let cluster = node.cluster.as_ref().filter(|_| !request.headers.contains_key(FORWARDED));
-    let others = cluster.map(|it| it.members().peer_states(Instant::now())).unwrap_or_default();
+    let others = cluster.map_or_default(|it| it.members().peer_states(Instant::now()));
     let asked = others.iter().map(|other| async {
         let url = other.report.address.as_ref().filter(|_| other.state == Liveness::Running)?;
         serde_json::from_slice::<CommandsReport>(&forwarder.repeat(url, &request).await?).ok()

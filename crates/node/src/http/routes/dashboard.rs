@@ -34,7 +34,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; 
 
 /// The start page with [`CONNECTED`], compressed.
 static CONNECTED_INDEX: LazyLock<Bytes> = LazyLock::new(|| {
-    let index = find(&format!("{INDEX}.gz")).as_deref().map(unpacked).unwrap_or_default();
+    let index = find(&format!("{INDEX}.gz")).as_deref().map_or_default(unpacked);
     let index = String::from_utf8_lossy(&index).replacen("<head>", CONNECTED, 1);
     let mut packed = GzEncoder::new(Vec::new(), Compression::best());
     // Writing to memory cannot fail.

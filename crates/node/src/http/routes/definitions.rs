@@ -293,7 +293,7 @@ impl From<Mistake> for Problem {
 impl Problem {
     fn of_stale(found: &DefinitionsVersion) -> Self {
         let DefinitionsVersion { version, by, reason, .. } = found;
-        let by = by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
+        let by = by.as_ref().map_or_default(|by| format!(" by {by}"));
         let reason = if reason.is_empty() { String::new() } else { format!(" (\"{reason}\")") };
         let detail = format!(
             "expected the version in If-Match, found version {version}{by}{reason}. Make your change \

@@ -1,6 +1,6 @@
 //! Responds with one file of a site.
 //!
-//! `ServeDir` resolves paths, types and ranges, but its only validator is the time of a file. Times do not tell
+//! `ServeDir` resolves paths, types and ranges, but its validators come from the time of a file. Times do not tell
 //! builds apart: a rollback has older ones, and some images have a single one. So conditions are checked here,
 //! against a strong tag of the content, which is the same on every node.
 
@@ -19,6 +19,14 @@ use super::compression::{self, CompressedFiles};
 use super::file_tags::{FileStamp, FileTags};
 use super::hashed_names::HashedNames;
 use crate::http::{Problem, caching};
+
+/// The errors of a URL that names no file to serve. No file has a name that is too long, but a route of the page may.
+const NO_FILE: [ErrorKind; 4] = [
+    ErrorKind::NotFound,
+    ErrorKind::NotADirectory,
+    ErrorKind::PermissionDenied,
+    ErrorKind::InvalidFilename,
+];
 
 #[derive(Debug)]
 pub(super) struct SiteFolder {
@@ -115,18 +123,20 @@ impl SiteFolder {
         let mut request = Request::new(Body::empty());
         request.uri_mut().clone_from(url);
         request.headers_mut().clone_from(headers);
-        request.headers_mut().remove(header::IF_MODIFIED_SINCE);
+        for condition in [header::IF_MODIFIED_SINCE, header::IF_MATCH, header::IF_NONE_MATCH] {
+            request.headers_mut().remove(condition);
+        }
         // `ServeDir` would refuse several ranges and other units. A server may send the whole file instead.
         let is_supported = |range: &[u8]| range.starts_with(b"bytes=") && !range.contains(&b',');
         if headers.get(header::RANGE).is_some_and(|range| !is_supported(range.as_bytes())) {
             request.headers_mut().remove(header::RANGE);
         }
         match self.files.clone().try_call(request).await {
-            Ok(file) => file.map(Body::new),
-            // No file has a name that is too long, but a route of the page may.
-            Err(error) if error.kind() == ErrorKind::InvalidFilename => {
-                StatusCode::NOT_FOUND.into_response()
+            Ok(mut file) => {
+                file.headers_mut().remove(header::ETAG);
+                file.map(Body::new)
             }
+            Err(error) if NO_FILE.contains(&error.kind()) => StatusCode::NOT_FOUND.into_response(),
             Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
         }
     }

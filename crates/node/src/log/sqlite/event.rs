@@ -1,7 +1,7 @@
 //! The table of events, and the checksums that show damage.
 
 use everview_core::{Epoch, Position};
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, Rows, Statement};
 
 use super::encryption::{Ciphertext, LogKeys};
@@ -128,9 +128,9 @@ impl StoredEvent {
             nonce,
             slot,
         ];
-        (first..).zip(values).try_for_each(|(parameter, value)| {
-            statement.raw_bind_parameter(parameter, ToSqlOutput::Borrowed(value))
-        })
+        (first..)
+            .zip(values)
+            .try_for_each(|(parameter, value)| statement.raw_bind_parameter(parameter, value))
     }
 
     /// Reads a row. Returns None if its checksum does not match.

@@ -1,7 +1,7 @@
 //! Fingerprints: short hashes that stand for names and check what was written.
 
 use rusqlite::ToSql;
-use rusqlite::types::{FromSql, FromSqlResult, ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, FromSql, FromSqlResult, ValueRef};
 
 /// The maximum number of bytes that are put together first, which is quicker than hashing them in
 /// parts.
@@ -98,8 +98,8 @@ impl Fingerprint {
 }
 
 impl ToSql for Fingerprint {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(ToSqlOutput::Borrowed(ValueRef::Blob(&self.0)))
+    fn to_sql(&self, parameter: Assign<'_>) -> rusqlite::Result<()> {
+        parameter.assign_transient_blob(self.0)
     }
 }
 

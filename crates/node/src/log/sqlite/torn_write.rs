@@ -112,7 +112,7 @@ fn word(bytes: &[u8], at: usize, read: fn([u8; 4]) -> u32) -> u32 {
 }
 
 fn checksum(sum: [u32; 2], bytes: &[u8], read: fn([u8; 4]) -> u32) -> [u32; 2] {
-    bytes.chunks_exact(8).fold(sum, |[first, second], pair| {
+    bytes.as_chunks::<8>().0.iter().fold(sum, |[first, second], pair| {
         let first = first.wrapping_add(word(pair, 0, read)).wrapping_add(second);
         [first, second.wrapping_add(word(pair, 4, read)).wrapping_add(first)]
     })

@@ -223,7 +223,7 @@ fn unreadable(path: &Path, state: &str) -> LogError {
 
 /// Returns the error for a log of which nothing is left.
 fn gone(folder: &Path, reached: Option<LatestWrite>, found: &str) -> LogError {
-    let events = reached.map(|it| format!(" with {} events", it.head)).unwrap_or_default();
+    let events = reached.map_or_default(|it| format!(" with {} events", it.head));
     let loss = format!("expected a log{events}, found {found}");
     lost(folder, &loss, "begin an empty log, move the data folder away")
 }

@@ -116,7 +116,7 @@ impl TrustStore {
     pub(super) fn in_clients(self) -> Result<Arc<dyn ClientCertVerifier>, Error> {
         // Clients choose their certificate by its signer, which the file may not have.
         let signers =
-            self.parsed().filter_map(|listed| listed.tbs_certificate.issuer.to_der().ok());
+            self.parsed().filter_map(|listed| listed.tbs_certificate().issuer().to_der().ok());
         let known = self.roots.subjects();
         let signers = signers.map(DistinguishedName::from);
         let signers = signers.filter(|new| known.iter().all(|old| old.as_ref() != new.as_ref()));
@@ -138,10 +138,10 @@ impl TrustStore {
     fn excuse(&self, flaw: Error, der: &CertificateDer<'_>, now: UnixTime) -> Result<(), Error> {
         let is_trusted = |found: &Certificate| {
             self.listed.contains(der)
-                || (found.tbs_certificate.version == Version::V1 && self.has_signed(found))
+                || (found.tbs_certificate().version() == Version::V1 && self.has_signed(found))
         };
         let found = Certificate::from_der(der).ok().filter(is_trusted).ok_or(flaw)?;
-        let validity = found.tbs_certificate.validity;
+        let validity = found.tbs_certificate().validity();
         match now.as_secs() {
             now if now < validity.not_before.to_unix_duration().as_secs() => {
                 Err(Flaw::NotValidYet.into())
@@ -155,11 +155,16 @@ impl TrustStore {
 
     /// Returns true if a listed certificate that may sign for any name has signed this one.
     fn has_signed(&self, found: &Certificate) -> bool {
-        let Ok(signed) = found.tbs_certificate.to_der() else { return false };
+        let Ok(signed) = found.tbs_certificate().to_der() else { return false };
         self.parsed().any(|signer| {
-            signer.tbs_certificate.subject == found.tbs_certificate.issuer
+            signer.tbs_certificate().subject() == found.tbs_certificate().issuer()
                 && !has_extension(&signer, ID_CE_NAME_CONSTRAINTS)
-                && is_signature(self.algorithms.all, &signer, &signed, found.signature.raw_bytes())
+                && is_signature(
+                    self.algorithms.all,
+                    &signer,
+                    &signed,
+                    found.signature().raw_bytes(),
+                )
         })
     }
 
@@ -172,7 +177,7 @@ impl TrustStore {
         let Some(found) = Certificate::from_der(der).ok().filter(lacks_names) else {
             return verify_server_name(&ParsedCertificate::try_from(der)?, name);
         };
-        let parts = found.tbs_certificate.subject.0.iter().flat_map(|part| part.0.iter());
+        let parts = found.tbs_certificate().subject().iter();
         let names = parts.filter(|part| part.oid == COMMON_NAME);
         let presented: Vec<String> =
             names.map(|part| String::from_utf8_lossy(part.value.value()).into()).take(1).collect();
@@ -191,7 +196,12 @@ impl TrustStore {
 }
 
 fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
-    certificate.tbs_certificate.extensions.iter().flatten().any(|found| found.extn_id == id)
+    certificate
+        .tbs_certificate()
+        .extensions()
+        .into_iter()
+        .flatten()
+        .any(|found| found.extn_id == id)
 }
 
 fn is_signature(
@@ -200,7 +210,7 @@ fn is_signature(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let key = &signer.tbs_certificate.subject_public_key_info;
+    let key = signer.tbs_certificate().subject_public_key_info();
     let kind = key.algorithm.to_der().unwrap_or_default();
     algorithms.iter().any(|algorithm| {
         kind.ends_with(&algorithm.public_key_alg_id())
@@ -212,12 +222,12 @@ fn is_signature(
 
 /// Returns a certificate if it has version 1, from which rustls cannot even read the key.
 fn of_version_1(der: &CertificateDer<'_>) -> Option<Certificate> {
-    Certificate::from_der(der).ok().filter(|found| found.tbs_certificate.version == Version::V1)
+    Certificate::from_der(der).ok().filter(|found| found.tbs_certificate().version() == Version::V1)
 }
 
 /// Returns the public key of a certificate if it has version 1.
 pub(super) fn key_of_version_1(der: &CertificateDer<'_>) -> Option<Vec<u8>> {
-    of_version_1(der)?.tbs_certificate.subject_public_key_info.to_der().ok()
+    of_version_1(der)?.tbs_certificate().subject_public_key_info().to_der().ok()
 }
 
 impl ServerCertVerifier for TrustStore {

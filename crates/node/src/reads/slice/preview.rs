@@ -34,7 +34,7 @@ pub(crate) async fn preview(
         view.sees_stream = stream.as_ref().map(|stream| slice.has(stream));
         let mut is_small = false;
         if let (Some(index), Ok(_)) = (&slice.slices.state().index, &lease) {
-            view.reasons = stream.map(|it| index.reasons(&slice.scope, &it)).unwrap_or_default();
+            view.reasons = stream.map_or_default(|it| index.reasons(&slice.scope, &it));
             view.streams = Some(index.count_streams(&slice.scope));
             is_small = !index.exceeds(&slice.scope, MAX_EVENTS);
         }

@@ -365,7 +365,7 @@ impl LedgerExcerpt {
             due: None,
             reason: failure.map(|it| it.reason.clone()),
             kind: failure.map(JobFailure::kind),
-            actions: failure.map(JobFailure::actions).unwrap_or_default(),
+            actions: failure.map_or_default(JobFailure::actions),
             attempts: failure.map(|it| it.attempts),
             next_attempt: next.map(time_text),
             unconfirmed_since: progress.and_then(|it| it.unconfirmed_since).map(time_text),

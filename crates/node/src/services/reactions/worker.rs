@@ -154,11 +154,11 @@ impl ReactionWorker {
         }
     }
 
-    async fn run(mut self, mut stopped: &mut oneshot::Receiver<()>) -> WorkerEnd {
+    async fn run(mut self, stopped: &mut oneshot::Receiver<()>) -> WorkerEnd {
         let services = Arc::clone(&self.services);
         let _task_lock = tokio::select! {
             task_lock = services.reactions.task_lock.lock() => task_lock,
-            _ = &mut stopped => return WorkerEnd::Stopped,
+            _ = &mut *stopped => return WorkerEnd::Stopped,
         };
         let mut states = services.node.views.states();
         let mut declared = services.reactions.declared.subscribe();
@@ -178,7 +178,7 @@ impl ReactionWorker {
             let follows_views = self.is_working && !is_idle;
             tokio::select! {
                 biased;
-                _ = &mut stopped => break (WorkerEnd::Stopped, STOP_TIMEOUT),
+                _ = &mut *stopped => break (WorkerEnd::Stopped, STOP_TIMEOUT),
                 _ = is_suspending.wait_for(|it| *it) => break (WorkerEnd::Suspended, services.reactions.settings.timeout + STOP_TIMEOUT),
                 Some(finished) = self.in_flight.join_next() => self.finished.extend(finished.unwrap_or_default()),
                 _ = declared.changed() => {}

@@ -152,7 +152,7 @@ impl Services {
         let mut has_observations = self.status.has_observations.subscribe();
         let _ = tokio::time::timeout(LOAD_TIMEOUT, has_observations.wait_for(|it| *it)).await;
         let analysis = self.uptime_analysis().await;
-        let mut report = analysis.map(|analysis| analysis.history.clone()).unwrap_or_default();
+        let mut report = analysis.map_or_default(|analysis| analysis.history.clone());
         report.now_ms = now_ms();
         report.hour = lock(&self.status.hour).samples();
         report

@@ -120,7 +120,7 @@ impl SliceIndex {
         after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<GainedPermission> {
-        let before = |name: &str| self.stream(name).map(|it| it.rows.clone()).unwrap_or_default();
+        let before = |name: &str| self.stream(name).map_or_default(|it| it.rows.clone());
         let changed = changed_rows(&after.streams, before);
         let names = changed.keys().map(String::as_str).chain(self.reopened_streams(after.closed));
         names.filter(|name| !is_erased(name) && !name.starts_with(ERASED_STREAM)).find_map(|name| {

@@ -43,7 +43,7 @@ impl SliceIndex {
                 follower.sum.add(name, *version);
             }
             let had = match held {
-                ClaimedEvents::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
+                ClaimedEvents::UpTo(cursor) => (last <= cursor).then_some(version),
                 ClaimedEvents::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
             };
             let had = had.copied().unwrap_or_default();

@@ -114,7 +114,7 @@ impl TrialCase {
 
     fn check(&self, command: &TriedCommand, trial: &mut Trial<'_>) -> Result<(), WriteError> {
         let TriedCommand { dispatch, events, tenant } = command;
-        let held = tenant.as_ref().map(|_| held_places(trial)).unwrap_or_default();
+        let held = tenant.as_ref().map_or_default(|_| held_places(trial));
         let breakage =
             trial.fold(events, dispatch.command.identity()).map_err(DispatchError::from)?;
         if let Some(breakage) = breakage {

@@ -123,8 +123,8 @@ impl ReadPass<'_> {
         let group = plan.group.as_ref().map(|group| sql_name(&group.name));
         Ok(format!(
             "SELECT period_start,{}\n  SUM({value}) OVER ({}ORDER BY period_start) AS {value}\nFROM ({each})",
-            group.as_ref().map(|group| format!(" {group},")).unwrap_or_default(),
-            group.as_ref().map(|group| format!("PARTITION BY {group} ")).unwrap_or_default(),
+            group.as_ref().map_or_default(|group| format!(" {group},")),
+            group.as_ref().map_or_default(|group| format!("PARTITION BY {group} ")),
             value = sql_name(&plan.value_name),
         ))
     }

@@ -36,7 +36,7 @@ function files(): Files {
   const found = (globalThis as { process?: { getBuiltinModule?(name: string): Files } }).process?.getBuiltinModule?.(
     "fs/promises",
   );
-  if (!found) throw new Error("a folder needs Node.js 20.16 or later");
+  if (!found) throw new Error("a folder needs the file system of Node.js");
   return found;
 }
 

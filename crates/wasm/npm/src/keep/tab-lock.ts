@@ -26,7 +26,7 @@ export class TabLock {
       return await this.#request({ steal: true });
     } catch {
       signal?.throwIfAborted();
-      // A sandboxed frame gets no locks, and Node.js 20 has none.
+      // A sandboxed frame gets no locks.
       return () => {};
     }
   }

@@ -240,7 +240,7 @@ impl Session {
                     Ok(Finding::Playhead(playhead)) => remote.past = Some(playhead),
                     other => {
                         remote.wanted = remote.past.as_ref().map(|past| past.position);
-                        let reason = other.err().map(|error| error.to_string()).unwrap_or_default();
+                        let reason = other.err().map_or_default(|error| error.to_string());
                         let text = format!("The node cannot go there: {reason}.");
                         self.outbox.push(WorkerMessage::Update(Update::Notice(text)));
                     }

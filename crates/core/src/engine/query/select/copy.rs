@@ -115,7 +115,7 @@ impl CopiedSource {
         private
             .add(name, key_columns, table, FoldStrategy::Copied(Rc::new(copied)))
             .map_err(undefined)?;
-        let excluded = readable.map(|it| Arc::clone(&it.excluded)).unwrap_or_default();
+        let excluded = readable.map_or_default(|it| Arc::clone(&it.excluded));
         Ok(Self {
             view,
             copy,

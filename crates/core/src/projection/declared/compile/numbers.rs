@@ -37,8 +37,7 @@ impl ViewCompiler<'_> {
             self.numbers = alloc::vec![NumberType::Integer; columns.names.len()];
             return;
         }
-        let declared =
-            |it: &Option<ColumnType>| it.map(ColumnType::number_type).unwrap_or_default();
+        let declared = |it: &Option<ColumnType>| it.map_or_default(ColumnType::number_type);
         self.numbers = columns.declared.iter().map(declared).collect();
         let of_default = |cell| NumberType::of_value(&self.dictionary.value(cell));
         let defaults = columns.defaults.iter().map(|it| (!it.is_null()).then(|| of_default(*it)));
@@ -92,8 +91,7 @@ impl ViewCompiler<'_> {
             }
             [PathStep::Field(word)] if self.is_item_index(word) => NumberType::Integer,
             _ => bind::column_of(name, columns)
-                .map(|column| NumberType::of_column(&self.numbers, column))
-                .unwrap_or_default(),
+                .map_or_default(|column| NumberType::of_column(&self.numbers, column)),
         }
     }
 }

@@ -69,7 +69,7 @@ impl NewLog {
     pub(crate) fn suspend(self, note: &impl Serialize) -> Result<(), LogError> {
         // The note has types of the HTTP API, whose optional fields postcard would not read back.
         let note = serde_json::to_string(note).map_err(|error| LogError::Other(error.into()))?;
-        let state = postcard::to_allocvec(&(&self.plan, self.copied.get(), note));
+        let state = postcard::to_vec(&(&self.plan, self.copied.get(), note));
         let mut bytes = state.map_err(|error| LogError::Other(error.to_string().into()))?;
         bytes.extend(blake3::hash(&bytes).as_bytes());
         Ok(replace_for_owner(&self.folder.join(SAVED_STATE), &bytes)?)

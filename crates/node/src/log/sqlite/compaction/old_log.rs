@@ -93,7 +93,7 @@ impl OldLog {
     /// Returns the events by which an erasable record names its streams.
     pub(crate) fn events_of_erasable(&self, name: &str) -> Result<Vec<u64>, LogError> {
         let record = self.metadata(name)?.unwrap_or_default();
-        Ok(ErasableRecord::parse(&record).map(|record| record.events).unwrap_or_default())
+        Ok(ErasableRecord::parse(&record).map_or_default(|record| record.events))
     }
 
     /// Returns an erasable record as the new log needs it, with its text changed by `rewrite`.

@@ -81,8 +81,7 @@ impl OpenBatch {
     ) -> Result<Self, SourceError> {
         services.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         let epoch = services.node.feed.history().epoch();
-        let id_suffix =
-            services.node.compaction().map(|it| format!("-{}", it.epoch)).unwrap_or_default();
+        let id_suffix = services.node.compaction().map_or_default(|it| format!("-{}", it.epoch));
         // The cursor comes first. If another node writes in between, its next number is taken.
         let stored_cursor: LatestRecord<WalCursor> =
             LatestRecord::read(&services.node.writer, SOURCE_CURSORS).await?;

@@ -58,7 +58,7 @@ pub(crate) async fn with_enums(services: &Services, text: String) -> String {
         return text;
     };
     let state = LatestRecord::<SourceState>::read(&services.node.writer, SOURCE_STATES).await;
-    let state = state.map(|it| it.value).unwrap_or_default();
+    let state = state.map_or_default(|it| it.value);
     let found = with_catalog(source, &text, &state).await;
     found.unwrap_or_else(|| enums::carry_over(&text, &services.source.definitions.borrow().text))
 }

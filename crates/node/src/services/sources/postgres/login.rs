@@ -115,7 +115,7 @@ async fn offers_tls(socket: &mut TcpStream) -> io::Result<bool> {
 /// Returns `tls-server-end-point` of RFC 5929 for a certificate that is signed with RSA or ECDSA.
 fn binding_of(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     let parsed = x509_cert::Certificate::from_der(certificate).ok()?;
-    let hash = match parsed.signature_algorithm.oid.to_string().as_str() {
+    let hash = match parsed.signature_algorithm().oid.to_string().as_str() {
         "1.2.840.113549.1.1.11" | "1.2.840.10045.4.3.2" => &digest::SHA256,
         "1.2.840.113549.1.1.12" | "1.2.840.10045.4.3.3" => &digest::SHA384,
         "1.2.840.113549.1.1.13" | "1.2.840.10045.4.3.4" => &digest::SHA512,

@@ -115,7 +115,7 @@ pub(super) struct TableState {
 
 impl SourceState {
     pub(super) fn bindings_of(&self, definition: &SourceTable) -> ColumnBindings {
-        self.tables.get(&definition.name).map(|it| it.bindings.clone()).unwrap_or_default()
+        self.tables.get(&definition.name).map_or_default(|it| it.bindings.clone())
     }
 }
 

@@ -201,7 +201,7 @@ fn parse(mut frame: BytesMut) -> Result<Message, SourceError> {
 
 fn field(error: &ErrorResponseBody, tag: u8) -> io::Result<String> {
     let found = error.fields().find(|field| Ok(field.type_() == tag))?;
-    Ok(found.map(|field| String::from_utf8_lossy(field.value_bytes()).into()).unwrap_or_default())
+    Ok(found.map_or_default(|field| String::from_utf8_lossy(field.value_bytes()).into()))
 }
 
 impl MessageSender {

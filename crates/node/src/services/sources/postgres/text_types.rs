@@ -166,6 +166,6 @@ pub(crate) async fn check_comparisons(
     // Invalid views get their own error.
     let Some(lineage) = services.node.views.lineage_of(draft).await else { return Ok(()) };
     let state = LatestRecord::<SourceState>::read(&services.node.writer, SOURCE_STATES).await;
-    let state = state.map(|it| it.value).unwrap_or_default();
+    let state = state.map_or_default(|it| it.value);
     errors(source, &draft.tables, &lineage, &state).await.into_iter().next().map_or(Ok(()), Err)
 }

@@ -138,7 +138,7 @@ fn a_killed_import_goes_on_and_doubles_nothing() {
 
     site.expect("import events --data data", 0, "events were there already");
 
-    assert!(site.start("data").text("/events") == lines(&events));
+    assert_eq!(site.start("data").text("/events"), lines(&events));
 }
 
 #[test]

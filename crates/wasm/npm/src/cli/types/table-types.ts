@@ -59,7 +59,7 @@ export function tableTypes(table: TableOutline, events: EventTypes): { columns: 
   const widenings = defaults.map(() => 0);
   const asText: JsonAsText[] = [];
   let columns: Row = defaults.map(() => []);
-  for (let hasGrown = true; hasGrown; ) {
+  for (let hasGrown = true; hasGrown;) {
     const rows = forms.flatMap((form) => [undefined, columns].map((row) => afterEvent(table, form, row, asText)));
     hasGrown = false;
     columns = columns.map((known, at) => {

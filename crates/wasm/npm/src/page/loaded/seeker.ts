@@ -35,7 +35,7 @@ export class Seeker {
   }
 
   async #follow(): Promise<void> {
-    for (let reached: number | undefined; this.target !== undefined && reached !== this.target; ) {
+    for (let reached: number | undefined; this.target !== undefined && reached !== this.target;) {
       reached = this.target;
       await this.#loaded.call("seek", reached);
     }
