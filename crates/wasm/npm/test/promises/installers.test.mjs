@@ -20,7 +20,7 @@ const bun = `@oven/bun-linux-${process.arch === "x64" ? "x64" : "aarch64"}/bin/b
 /** Those with `isQuick` are tried without `--full` too. `advice` is how the package tells their users to add a tarball. */
 const INSTALLERS = {
   npm: { command: ["npm"], advice: "npm install" },
-  pnpm: { command: script("pnpm/bin/pnpm.cjs"), advice: "pnpm add", isQuick: true },
+  pnpm: { command: script("pnpm/bin/pnpm.mjs"), advice: "pnpm add", isQuick: true },
   "Yarn 1": { command: script("yarn/bin/yarn.js"), advice: "yarn add", isQuick: true },
   "Yarn 4": { command: script("@yarnpkg/cli-dist/bin/yarn.js"), advice: "yarn add" },
   Bun: { command: [join(import.meta.dirname, "../hosts/node_modules", bun)], advice: "bun add" },
@@ -89,6 +89,8 @@ function projectWith([program, ...first]) {
     npm_config_audit: "false",
     npm_config_ignore_scripts: "true",
     npm_config_update_notifier: "false",
+    pnpm_config_registry: registry.url,
+    pnpm_config_update_notifier: "false",
     YARN_NPM_REGISTRY_SERVER: registry.url,
     YARN_UNSAFE_HTTP_WHITELIST: "127.0.0.1",
     YARN_ENABLE_TELEMETRY: "0",

@@ -71,7 +71,7 @@ test("the programs that extend the React starter compile with its settings for b
   compile(ofPackage("typescript/bin/tsc"), allFiles.filter(isOfStarter), settings);
 });
 
-// The second is the one that the template installs.
+// The second is the one that the template installs. `@types/node` stays at a version that the oldest can use.
 for (const compiler of [own("typescript-oldest"), ofPackage("typescript"), own("typescript-newest")]) {
   const { version } = JSON.parse(readFileSync(join(compiler, "package.json")));
 
