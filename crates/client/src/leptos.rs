@@ -7,9 +7,6 @@ mod for_rows;
 
 use everview_core::typed::Rejection;
 use everview_core::{Command, Position, Selection};
-// For the prelude of `everview`.
-#[doc(hidden)]
-pub use leptos::prelude::Read as SignalRead;
 use leptos::prelude::*;
 use leptos::task::spawn_local_scoped_with_cancellation;
 use serde::de::DeserializeOwned;

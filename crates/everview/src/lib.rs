@@ -157,18 +157,15 @@ pub mod testkit {
 
 /// The names that most programs need.
 pub mod prelude {
-    // Our `Read` hides the trait of that name in the prelude of Leptos, which `signal.read()` needs.
     #[cfg(all(feature = "node", not(target_family = "wasm")))]
     pub use everview_client::Server;
-    #[cfg(feature = "leptos")]
-    pub use everview_client::leptos::SignalRead as _;
     pub use everview_core::command::{
         Aggregate, Command, Context, Decided, Decider, Draft, Message, RowRange,
     };
     pub use everview_core::typed::{
         EventContext, NamedRow, Projected, Projection, Rejection, TableRows, TableView, ViewRow,
     };
-    pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Read, Timestamp, Value};
+    pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Timestamp, Value};
     pub use everview_derive::{Message, Rejection, ViewRow};
     pub use serde::{Deserialize, Serialize};
 

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use everview::prelude::*;
 use everview::server::Running;
+use everview::views::Read;
 use seats::{Seat, SeatCommand};
 use tempfile::TempDir;
 use ureq::http::{Request, Response, request};

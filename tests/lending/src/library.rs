@@ -2,6 +2,7 @@
 
 use everview::command::DispatchError;
 use everview::prelude::*;
+use everview::views::Read;
 use serde_json::json;
 
 use crate::with_everview::LoanCommand::{Borrow, Return};

@@ -6,7 +6,7 @@ use everview::Toml;
 use everview::command::DispatchError;
 use everview::engine::{AppendError, Event};
 use everview::prelude::*;
-use everview::views::ReadError;
+use everview::views::{Read, ReadError};
 
 use crate::all_hosts;
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use everview::engine::Engine;
 use everview::prelude::*;
 use everview::testkit::Scenario;
+use everview::views::Read;
 use everview_core::Rng;
 use serde::de::DeserializeOwned;
 
