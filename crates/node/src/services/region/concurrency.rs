@@ -52,6 +52,8 @@ pub(super) struct ConflictEffect {
 pub(super) struct ConcurrentPair {
     pub(super) event: StampId,
     pub(super) unseen: StampId,
+    /// The position of the later of both.
+    pub(super) later: Position,
     pub(super) effect: ConflictEffect,
 }
 
@@ -166,6 +168,7 @@ pub(super) fn pairs_since(
     let pair = |(event, unseen): (&ComparedEvent, &ComparedEvent)| ConcurrentPair {
         event: event.stamp.into(),
         unseen: unseen.stamp.into(),
+        later: event.position.max(unseen.position),
         effect: compared.effect(event, unseen),
     };
     Ok(pairs.into_iter().map(pair).collect())

@@ -1,6 +1,5 @@
 //! Keeps track of all conflicts in the events of an engine, by looking only at those that are new.
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
@@ -46,8 +45,8 @@ pub(super) struct TrackedConflict {
     is_first_unseen: [bool; 2],
     /// True if an event says that it was found. It then stays, also under other definitions.
     pub(super) is_published: bool,
-    /// The stream of the later event, once somebody has asked for it.
-    stream: OnceCell<Option<String>>,
+    /// The stream of the later event.
+    pub(super) stream: String,
 }
 
 /// The number of a region's events in the log, and the time of the latest.
@@ -91,15 +90,10 @@ impl ConflictTracker {
         self.resolutions.get(&id).map(|(_, resolution)| resolution)
     }
 
-    /// Returns each conflict with its stream, which is that of its later event.
-    pub(super) fn streams<'a>(
-        &'a self,
-        log: &'a Log,
-    ) -> impl Iterator<Item = (ConflictId, &'a str)> {
-        self.conflicts.iter().filter_map(|(id, conflict)| {
-            let find = || Some(self.stamped(log).find(id.later)?.1.subject.to_owned());
-            Some((*id, conflict.stream.get_or_init(find).as_deref()?))
-        })
+    /// Returns the conflict of an id, which is new if it is not known.
+    fn conflict(&mut self, id: ConflictId, stream: &str) -> &mut TrackedConflict {
+        let new = || TrackedConflict { stream: stream.into(), ..TrackedConflict::default() };
+        self.conflicts.entry(id).or_insert_with(new)
     }
 
     pub(super) fn open(&self) -> usize {
@@ -173,7 +167,8 @@ impl ConflictTracker {
         }
         for pair in pairs {
             let (earlier, later) = (pair.event.min(pair.unseen), pair.event.max(pair.unseen));
-            let conflict = self.conflicts.entry(ConflictId { later, earlier }).or_default();
+            let stream = engine.log().stream_at(pair.later).unwrap_or_default();
+            let conflict = self.conflict(ConflictId { later, earlier }, stream);
             conflict.is_first_unseen[usize::from(pair.event == later)] = true;
             conflict.effect = pair.effect;
         }
@@ -196,14 +191,15 @@ impl ConflictTracker {
                 if let Some(earlier) =
                     text("by").parse().ok().filter(|by| stamped.find(*by).is_some())
                 {
-                    let conflict = self.conflicts.entry(ConflictId { later: stamp, earlier });
-                    conflict.or_default().effect.outcome = ConflictOutcome::Superseded;
+                    let id = ConflictId { later: stamp, earlier };
+                    self.conflict(id, event.subject).effect.outcome = ConflictOutcome::Superseded;
                 }
             }
             (FOUND_TYPE, Ok(id)) => {
                 let FoundConflict { effect, streams } = FoundConflict::read(data);
-                if [id.earlier, id.later].iter().all(|it| stamped.find(*it).is_some()) {
-                    let found = || TrackedConflict { effect, ..TrackedConflict::default() };
+                if let Some((_, later)) = stamped.find(id.earlier).and(stamped.find(id.later)) {
+                    let stream = later.subject.into();
+                    let found = || TrackedConflict { effect, stream, ..TrackedConflict::default() };
                     self.conflicts.entry(id).or_insert_with(found).is_published = true;
                 } else {
                     self.void.insert(id, streams);

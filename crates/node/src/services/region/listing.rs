@@ -250,8 +250,9 @@ fn listed(
     (offset, limit): (usize, usize),
 ) -> Vec<ListedConflict> {
     let mut open_by_stream = BTreeMap::<_, u64>::new();
-    for (id, stream) in tracker.streams(engine.log()) {
-        *open_by_stream.entry(stream).or_default() += u64::from(tracker.resolution(id).is_none());
+    for (id, conflict) in &tracker.conflicts {
+        let is_open = tracker.resolution(*id).is_none();
+        *open_by_stream.entry(&conflict.stream).or_default() += u64::from(is_open);
     }
     let mut bytes = 0;
     let wanted = tracker.conflicts.iter().rev().filter(|(id, _)| is_wanted(**id));
@@ -264,7 +265,7 @@ fn listed(
             id: id.to_string(),
             positions: vec![facts.earlier.position, facts.later.position],
             rows: shared.filter_map(|(view, key)| ResultingRow::read(engine, view, key)).collect(),
-            open_in_stream: open_by_stream.get(&*facts.later.stream).copied().unwrap_or_default(),
+            open_in_stream: open_by_stream[&conflict.stream],
             summary,
             facts,
             resolved,

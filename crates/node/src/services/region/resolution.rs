@@ -110,10 +110,9 @@ impl Services {
         if self.node.region.is_none() {
             return Err(ResolveError::UnknownStream(stream));
         }
-        let found = self.with_conflicts(move |tracker, engine| {
-            let streams = tracker.streams(engine.log());
-            let mut ids: Vec<_> =
-                streams.filter_map(|(id, own)| (own == stream).then_some(id)).collect();
+        let found = self.with_conflicts(move |tracker, _| {
+            let of_stream = tracker.conflicts.iter().filter(|(_, it)| it.stream == stream);
+            let mut ids: Vec<_> = of_stream.map(|(id, _)| *id).collect();
             if ids.is_empty() {
                 return Err(ResolveError::UnknownStream(stream));
             }
