@@ -261,8 +261,8 @@ impl SliceStream {
         Ok(claim.is_none_or(|claim| claim == before))
     }
 
-    /// Writes the next events: from memory as long as it has them, or else from the log. A block is always made from
-    /// the log, and for this follower alone.
+    /// Writes the next events: from memory as long as it has them, or else from the log. Only those from the log
+    /// go into a block, which is made for this follower alone. That takes longer than sending JSON from memory.
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
         let node = Arc::clone(&self.node);
         let mut bytes = 0;
@@ -270,10 +270,7 @@ impl SliceStream {
         // A few events take fewer bytes with their distances.
         let is_behind = self.format.has_chunks() && self.unsent.len() > CHUNK_EVENTS;
         let mut chunk = is_behind.then(|| PieceWriter::new(node.feed.head()));
-        let wants_block =
-            is_behind && self.format == EventFormat::Blocks && node.writer.failure().is_none();
-        while !wants_block
-            && bytes < PAGE_BYTES
+        while bytes < PAGE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
@@ -282,7 +279,7 @@ impl SliceStream {
         }
         if bytes == 0 {
             let mut records = self.pager.at(&self.unsent_after(0)).await?;
-            if wants_block {
+            if is_behind && self.format == EventFormat::Blocks && node.writer.failure().is_none() {
                 let count = EncodedBlock::first_of(&records, &self.history).len();
                 let next = self.unsent_after(count);
                 let encoding = EncodedBlock::of(records, self.history.clone());
