@@ -10,7 +10,7 @@ import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 
 import { buildSync, transformSync } from "esbuild";
-import { Miniflare } from "miniflare";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import puppeteer from "puppeteer-core";
 
 import { until } from "../network.mjs";
@@ -91,7 +91,7 @@ test("a Cloudflare Worker, bundled by Wrangler, in two requests", async (context
     { type: "ESModule", path: join(folder, "edge/edge.js") },
     { type: "CompiledWasm", path: join(folder, "edge", module) },
   ];
-  const worker = new Miniflare({ modules, compatibilityDate, cf: false });
+  const worker = new Miniflare(convertV4MiniflareOptions({ modules, compatibilityDate, cf: false }));
   context.after(() => worker.dispose());
   for (const stream of ["edge-1", "edge-2"]) {
     const response = await worker.dispatchFetch(`http://localhost/${stream}`);
