@@ -1,4 +1,5 @@
 /** @module everview */
+
 import { installExactData } from "./engine/exact-data.js";
 import { type Input, init as initModule } from "./index.js";
 
