@@ -13,8 +13,10 @@ const { projection } = await import(inPackage("app.js"));
 const evolve = (account, { data }) => ({ cents: (account?.cents ?? 0) + data.cents });
 const views = { accounts: projection({ key: ({ subject }) => subject, evolve }) };
 
-/** Turns the head of the stored events into one that says nothing about their integers. */
-async function removeIntegerForm({ user, folder }) {
+const EXACT = ',"integers":"exact"';
+
+/** Returns the head of the stored events, and a function that stores it again. */
+async function storedHead({ user, folder }) {
   const store = join(folder, createHash("sha256").update(user).digest("hex").slice(0, 32));
   const name = readdirSync(store).find((file) => file.endsWith(".head"));
   const key = await crypto.subtle.importKey("raw", readFileSync(join(store, "key")), "AES-GCM", false, [
@@ -24,9 +26,18 @@ async function removeIntegerForm({ user, folder }) {
   const sealed = readFileSync(join(store, name));
   const cipher = { name: "AES-GCM", iv: sealed.subarray(0, 12), additionalData: Buffer.from(name) };
   const head = JSON.parse(Buffer.from(await crypto.subtle.decrypt(cipher, key, sealed.subarray(12))));
-  head.client = head.client.replace(',"integers":"exact"', "");
-  const changed = await crypto.subtle.encrypt(cipher, key, Buffer.from(JSON.stringify(head)));
-  writeFileSync(join(store, name), Buffer.concat([cipher.iv, Buffer.from(changed)]));
+  const write = async () => {
+    const changed = await crypto.subtle.encrypt(cipher, key, Buffer.from(JSON.stringify(head)));
+    writeFileSync(join(store, name), Buffer.concat([cipher.iv, Buffer.from(changed)]));
+  };
+  return { head, write };
+}
+
+/** Turns the head of the stored events into one that says nothing about their integers. */
+async function removeIntegerForm(keep) {
+  const { head, write } = await storedHead(keep);
+  head.client = head.client.replace(EXACT, "");
+  await write();
 }
 
 test("they open offline, and are replaced in one step, once, with unsent commands kept", async (context) => {
@@ -44,6 +55,8 @@ test("they open offline, and are replaced in one step, once, with unsent command
   mend();
   await until(() => live.isCurrent && db.pending.length === 0);
   assert.deepEqual([shown.slice(shown.indexOf("012345")), db.reloads], [["012345", 15], 1]);
+  // The events are stored a moment after they show.
+  await until(async () => (await storedHead(keep)).head.client.includes(EXACT));
   db.close();
 
   bank.pulls = [];
