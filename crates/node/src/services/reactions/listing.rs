@@ -18,9 +18,9 @@ use super::ledger::{JobFailure, ReactionJob, WorkState};
 use super::receiver_backoff::{ReceiverBackoff, receiver_of};
 use super::request::{RequestProgress, StoredRequest};
 use super::restores::RestoreGaps;
-use super::skipped_rows::{KnownRows, unknown_rows};
+use super::skipped_rows::KnownRows;
 use super::summary::{ReactionCounts, ReactionProblem, ReactionsSummary};
-use super::view_poll::locate;
+use super::view_poll::{all_rows, locate};
 use crate::platform::clock;
 use crate::services::Services;
 use crate::writer::{ClusterJob, WriteError};
@@ -339,11 +339,10 @@ impl LedgerExcerpt {
             }
         }
         if 0 < self.max_skipped {
-            let skipped = unknown_rows(engine, &reaction.view, &columns, &self.salt, &self.known);
             // The name of a row's identity may be new, while its key is known.
             let is_known = |name: HashedId| self.known.contains(&name.short());
-            let skipped =
-                skipped.filter(|(key, row)| !columns.names(&self.salt, key, row).any(is_known));
+            let skipped = all_rows(engine, &reaction.view)
+                .filter(|(key, row)| !columns.names(&self.salt, key, row).any(is_known));
             listed.skipped_rows =
                 skipped.take(self.max_skipped).map(|(_, row)| json(&row)).collect();
         }

@@ -9,9 +9,7 @@ use std::sync::Arc;
 use everview_core::{Engine, Key, Row};
 use serde::{Deserialize, Serialize};
 
-use super::columns::ReactionColumns;
 use super::id::{HashedId, ShortId};
-use super::view_poll::all_rows;
 
 /// The names of the rows that are not skipped. A row that leaves by an event is forgotten; one that
 /// other definitions hide is not, so that a rollback repeats nothing.
@@ -37,19 +35,6 @@ pub(super) struct SkippedRows {
 pub(crate) enum OperatorDecision {
     Retry,
     Discard,
-}
-
-/// Returns the rows with a name that is not known.
-pub(super) fn unknown_rows<'a>(
-    engine: &'a Engine,
-    view: &str,
-    columns: &'a ReactionColumns,
-    salt: &'a [u8; 32],
-    known: &'a KnownRows,
-) -> impl Iterator<Item = (Key, Row)> + use<'a> {
-    all_rows(engine, view).filter(|(key, row)| {
-        columns.names(salt, key, row).any(|name| !known.contains(&name.short()))
-    })
 }
 
 /// Sorts rows as their view has stored them. No event is known for them, and this is the nearest to

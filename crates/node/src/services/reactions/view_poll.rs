@@ -17,7 +17,7 @@ use super::columns::ReactionColumns;
 use super::id::HashedId;
 use super::imports::event_id;
 use super::missing::{MissingRow, MissingRows};
-use super::skipped_rows::{KnownRows, oldest_first, unknown_rows};
+use super::skipped_rows::{KnownRows, oldest_first};
 use super::transaction::{OpenTransaction, RowChange};
 use crate::log::ERASED_STREAM;
 use crate::views::{FoldError, RewoundViews};
@@ -152,7 +152,7 @@ pub(super) struct PollResult {
     /// The rows at the cursor before these changes.
     pub(super) old: Option<Vec<(Key, Row)>>,
     pub(super) head: u64,
-    /// The rows at the head that are not among the known ones.
+    /// The rows at the head that are not among the known ones, or may not be after `changes`.
     pub(super) unknown: Option<Vec<(Key, Row)>>,
     /// The rows that appear at the first of the revisited positions.
     pub(super) appeared: Vec<(CausingEvent, Vec<Key>)>,
@@ -411,7 +411,12 @@ impl ViewPoll {
     fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
         let Self { reaction, sought, known, due, poll_result, .. } = self;
         poll_result.unknown = known.as_ref().map(|known| {
-            let rows = unknown_rows(engine, &reaction.view, &poll_result.columns, salt, known);
+            // The ledger has yet to follow the changes of this poll, which may make it forget their rows.
+            let changed: BTreeSet<_> = poll_result.changes.iter().map(|it| &it.delta.key).collect();
+            let rows = all_rows(engine, &reaction.view).filter(|(key, row)| {
+                let mut names = poll_result.columns.names(salt, key, row);
+                changed.contains(key) || names.any(|name| !known.contains(&name.short()))
+            });
             oldest_first(engine, &reaction.view, rows.collect())
         });
         let view = engine.view(&reaction.view);
@@ -426,5 +431,63 @@ impl ViewPoll {
         if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
             poll_result.found = locate(engine, &reaction.view, &poll_result.columns, salt, sought);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use everview_core::{Epoch, Limits};
+    use everview_sync::definitions::{self, reactions};
+
+    use super::*;
+
+    #[test]
+    fn a_known_row_that_changes_during_a_count_may_be_skipped() {
+        let text = "views.tasks = { key = 'subject', on.Opened = {} }\n\
+                    reactions.r = { view = 'tasks', command = 'Close' }";
+        let reaction = Arc::new(reactions::parse(text).unwrap().unwrap().remove(0));
+        let mut engine = Engine::new(Limits::default());
+        engine.define(&definitions::parse(text).unwrap()).unwrap();
+        for subject in ["known", "changed", "unknown"] {
+            let event = NewEvent {
+                id: subject.into(),
+                source: "/tasks".into(),
+                event_type: "Opened".into(),
+                subject: subject.into(),
+                time: None,
+                data: "{}".into(),
+                attributes: Vec::new(),
+            };
+            engine.append(Epoch::new(1), &event).unwrap();
+        }
+        let salt = [0; 32];
+        let key_of = |subject: &str| Key::from([Value::from(subject)]);
+        let known = ["known", "changed"].map(|it| key_id(&salt, &key_of(it)).short());
+        let change = RowChange {
+            cause: CausingEvent::default(),
+            delta: Delta { key: key_of("changed"), before: None, after: None },
+            former: None,
+            sibling: None,
+            earlier_cause: None,
+        };
+        let columns = ReactionColumns::of(&reaction, &engine).unwrap();
+        let mut view_poll = ViewPoll {
+            reaction,
+            cursor: 3,
+            open: OpenTransaction::default(),
+            wants_old: false,
+            known: Some(Arc::new(known.into())),
+            sought: None,
+            revisited: Vec::new(),
+            due: Vec::new(),
+            start: Some(0),
+            poll_result: PollResult { columns, changes: vec![change], ..PollResult::default() },
+            problem: None,
+        };
+
+        view_poll.read_rows(&engine, &salt);
+
+        let found = view_poll.poll_result.unknown.unwrap().into_iter().map(|(key, _)| key);
+        assert_eq!(found.collect::<Vec<_>>(), ["changed", "unknown"].map(key_of));
     }
 }
