@@ -23,7 +23,10 @@ mod event_line;
 #[cfg(feature = "javascript")]
 pub mod javascript;
 pub mod local_log;
+mod surrogates;
 pub mod wire;
 
 #[doc(hidden)]
 pub use event_line::event_line;
+#[doc(hidden)]
+pub use surrogates::without_lone_surrogates;

@@ -9,6 +9,7 @@ use everview_core::json::{Json, JsonProblem, ListItem, read_list};
 use everview_core::{Digest, Mapping, Timestamp};
 
 use super::page::{EventPage, PageError, PageProblem, PulledEvent, excerpt, unexpected};
+use crate::without_lone_surrogates;
 
 /// The attributes of an event that a mapping can name.
 const ATTRIBUTES: [&str; 8] =
@@ -258,24 +259,6 @@ fn is_zoned_time(json: &str) -> bool {
     let has_zone =
         matches!(json.as_bytes(), [.., b'Z', b'"'] | [.., b'+' | b'-', _, _, b':', _, _, b'"']);
     has_zone && json[1..json.len() - 1].parse::<Timestamp>().is_ok()
-}
-
-/// Replaces each half of a surrogate pair that is alone in a JSON text, as encoding in UTF-8 does.
-fn without_lone_surrogates(mut json: &str) -> String {
-    let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
-    let mut out = String::with_capacity(json.len());
-    while let Some(at) = json.find('\\') {
-        out.push_str(&json[..at]);
-        json = &json[at..];
-        let (len, is_lone) = match (unit(json), json.get(6..).and_then(unit)) {
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => (12, false),
-            (Some(0xd800..0xe000), _) => (6, true),
-            _ => (if json.starts_with("\\\\") { 2 } else { 1 }, false),
-        };
-        out.push_str(if is_lone { "\u{fffd}" } else { &json[..len] });
-        json = &json[len..];
-    }
-    out + json
 }
 
 #[cfg(test)]

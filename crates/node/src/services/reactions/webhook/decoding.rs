@@ -6,6 +6,7 @@ use std::io::{self, Read};
 
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use everview_core::json::{Json, JsonProblem};
+use everview_sync::without_lone_surrogates;
 use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap};
 #[cfg(feature = "compression")]
@@ -99,22 +100,4 @@ fn charset(bytes: &[u8], headers: &HeaderMap) -> &'static Encoding {
         // This is the old default of the web, and loses no byte.
         Err(_) => declared().unwrap_or(WINDOWS_1252),
     }
-}
-
-/// Replaces the escapes of half characters, as in a text that a service has cut off within an emoji.
-/// JSON allows them, but no command can hold them.
-fn without_lone_surrogates(mut json: &str) -> String {
-    let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
-    let mut out = String::new();
-    while let Some(start) = json.find('\\') {
-        let (before, escape) = json.split_at(start);
-        let replacement = match (unit(escape), escape.get(6..).and_then(unit)) {
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => &escape[..12],
-            (Some(0xd800..0xe000), _) => "\\ufffd",
-            _ => escape.get(..2).unwrap_or("\\"),
-        };
-        out.extend([before, replacement]);
-        json = &escape[replacement.len()..];
-    }
-    out + json
 }
