@@ -361,6 +361,22 @@ pub trait LogReader: Send + fmt::Debug {
         most: usize,
     ) -> Result<Vec<Record>, LogError>;
 
+    /// Returns the events at ascending positions up to the head, or the first ones that have `bytes` of
+    /// JSON together.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    #[doc(hidden)]
+    fn at(&mut self, positions: &[Position], bytes: usize) -> Result<Vec<Record>, LogError> {
+        read_runs(
+            positions,
+            bytes,
+            |record: &Record| record.json.len(),
+            |after, most| self.read(after, most),
+        )
+    }
+
     /// Returns the events of a stream after a version, however many they are.
     ///
     /// # Errors
@@ -413,6 +429,31 @@ pub trait LogReader: Send + fmt::Debug {
     ///
     /// When the file exists or cannot be written, or when the log is damaged.
     fn back_up(&mut self, file: &Path) -> Result<(), LogError>;
+}
+
+/// Reads as [`LogReader::at`] does, with one call of `read` for each run of neighbours.
+fn read_runs<E>(
+    positions: &[Position],
+    mut bytes: usize,
+    size: impl Fn(&E) -> usize,
+    mut read: impl FnMut(Position, usize) -> Result<Vec<E>, LogError>,
+) -> Result<Vec<E>, LogError> {
+    let mut events = Vec::new();
+    while let Some(run) = positions[events.len()..].chunk_by(|one, next| one.next() == *next).next()
+    {
+        let found = read(run[0].previous(), run.len())?;
+        if found.is_empty() {
+            return Err(LogError::Other(format!("there is no event {}", run[0]).into()));
+        }
+        for event in found.into_iter().take(run.len()) {
+            bytes = bytes.saturating_sub(size(&event));
+            events.push(event);
+            if bytes == 0 {
+                return Ok(events);
+            }
+        }
+    }
+    Ok(events)
 }
 
 fn whole_stream(log: &mut (impl LogReader + ?Sized), name: &str) -> Result<Vec<Record>, LogError> {

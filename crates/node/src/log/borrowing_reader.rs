@@ -33,6 +33,10 @@ impl<L: ReaderLender> LogReader for BorrowingReader<L> {
         self.0.with_reader(|reader| reader.stream(stream, after, most))
     }
 
+    fn at(&mut self, positions: &[Position], bytes: usize) -> Result<Vec<Record>, LogError> {
+        self.0.with_reader(|reader| reader.at(positions, bytes))
+    }
+
     fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
         self.0.with_reader(|reader| reader.stream_after(stream, version))
     }

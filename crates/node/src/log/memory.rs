@@ -27,6 +27,12 @@ struct LogContent {
     receipts: HashMap<String, String>,
 }
 
+impl LogContent {
+    fn indexes_of(&self, stream: &str) -> &[usize] {
+        self.streams.get(stream).map_or(&[], Vec::as_slice)
+    }
+}
+
 impl MemoryLog {
     fn content(&self) -> MutexGuard<'_, LogContent> {
         self.content.lock().unwrap_or_else(PoisonError::into_inner)
@@ -67,7 +73,7 @@ impl EventLog for MemoryLog {
     }
 
     fn version(&mut self, stream: &str) -> Result<u64, LogError> {
-        Ok(self.content().streams.get(stream).map_or(0, Vec::len) as u64)
+        Ok(self.content().indexes_of(stream).len() as u64)
     }
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
@@ -96,9 +102,21 @@ impl LogReader for MemoryLog {
         most: usize,
     ) -> Result<Vec<Record>, LogError> {
         let content = self.content();
-        let indexes = content.streams.get(stream).into_iter().flatten();
-        let records = indexes.map(|index| &content.records[*index]);
-        Ok(page(records.skip_while(|record| record.position <= after), most))
+        let indexes = content.indexes_of(stream);
+        let known = indexes.partition_point(|index| content.records[*index].position <= after);
+        Ok(page(indexes[known..].iter().map(|index| &content.records[*index]), most))
+    }
+
+    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
+        let content = self.content();
+        let later =
+            content.indexes_of(stream).iter().skip(version.try_into().unwrap_or(usize::MAX));
+        Ok(later.map(|index| content.records[*index].clone()).collect())
+    }
+
+    fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
+        let content = self.content();
+        Ok(content.indexes_of(stream).last().map(|index| content.records[*index].clone()))
     }
 
     fn verify(&mut self) -> Result<(), LogError> {
@@ -117,4 +135,56 @@ fn page<'a>(records: impl Iterator<Item = &'a Record>, most: usize) -> Vec<Recor
         bytes <= PAGE_BYTES.max(record.json.len())
     };
     records.take(most).take_while(fits).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use everview_core::NewEvent;
+
+    use super::*;
+
+    /// Returns a log whose odd positions are of the stream `a`. Each event has two bytes of JSON.
+    fn log() -> MemoryLog {
+        let draft = |number: u64| Draft {
+            event: NewEvent {
+                id: number.to_string(),
+                source: "/test".into(),
+                event_type: "Added".into(),
+                subject: if number.is_multiple_of(2) { "b" } else { "a" }.into(),
+                time: None,
+                data: "{}".into(),
+                attributes: Vec::new(),
+            },
+            json: "{}".into(),
+            version: number.div_ceil(2),
+        };
+        let mut log = MemoryLog::default();
+        log.append(&(1..=8).map(draft).collect::<Vec<_>>(), &[]).unwrap();
+        log
+    }
+
+    fn positions(records: impl IntoIterator<Item = Record>) -> Vec<u64> {
+        records.into_iter().map(|record| record.position.get()).collect()
+    }
+
+    #[test]
+    fn a_stream_is_read_from_a_position_from_a_version_and_at_its_end() {
+        let mut log = log();
+
+        assert_eq!(positions(log.stream("a", Position::new(3), 9).unwrap()), [5, 7]);
+        assert_eq!(positions(log.stream_after("b", 3).unwrap()), [8]);
+        assert_eq!(positions(log.stream_after("b", 5).unwrap()), [0; 0]);
+        assert_eq!(positions(log.last_of_stream("a").unwrap()), [7]);
+    }
+
+    #[test]
+    fn scattered_events_are_read_until_they_have_enough_bytes() {
+        let mut log = log();
+        let wanted = [1, 2, 4, 6, 7].map(Position::new);
+
+        assert_eq!(positions(log.at(&wanted, 100).unwrap()), [1, 2, 4, 6, 7]);
+        assert_eq!(positions(log.at(&wanted, 7).unwrap()), [1, 2, 4, 6]);
+        let beyond = log.at(&[Position::new(9)], 100).unwrap_err();
+        assert!(beyond.to_string().ends_with("there is no event 9"), "{beyond}");
+    }
 }

@@ -101,33 +101,19 @@ impl ReaderPool {
     pub(crate) async fn at(
         &self,
         wanted: Vec<(Position, Arc<str>)>,
-        mut bytes: usize,
+        bytes: usize,
     ) -> Result<Vec<Record>, LogError> {
         self.lend(move |reader| {
-            let mut records = Vec::new();
-            let mut run = Vec::new().into_iter();
+            let positions: Vec<_> = wanted.iter().map(|(position, _)| *position).collect();
+            let records = reader.at(&positions, bytes)?;
             let mut parser = EventParser::default();
             let finder = StreamFinder::default();
-            for (at, (position, stream)) in wanted.iter().enumerate() {
-                if run.as_slice().is_empty() {
-                    // Neighbours are read together.
-                    let later = wanted[at..].iter().zip(position.get()..);
-                    let length =
-                        later.take_while(|((found, _), next)| found.get() == *next).count();
-                    run = reader.read(position.previous(), length)?.into_iter();
-                }
+            for (Record { json, .. }, (position, stream)) in records.iter().zip(&wanted) {
                 // The stream may have been erased meanwhile, or the log replaced.
-                let is_its = |record: &Record| {
-                    finder.find(&record.json) == Some(stream)
-                        || parser.parse(&record.json).is_ok_and(|it| it.subject == **stream)
-                };
-                let record = run.next().filter(is_its);
-                let other = || LogError::Other(format!("event {position} has changed").into());
-                let record = record.ok_or_else(other)?;
-                bytes = bytes.saturating_sub(record.json.len());
-                records.push(record);
-                if bytes == 0 {
-                    break;
+                if finder.find(json) != Some(stream)
+                    && !parser.parse(json).is_ok_and(|it| it.subject == **stream)
+                {
+                    return Err(LogError::Other(format!("event {position} has changed").into()));
                 }
             }
             Ok(records)

@@ -16,7 +16,7 @@ use super::point_in_time::MetadataSource;
 use super::replacements::Replacements;
 use super::tombstones::Tombstones;
 use super::{backup, copy, file, index, receipts, recovery, terms};
-use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
+use crate::log::{LogError, LogReader, PAGE_BYTES, Record, read_runs, whole_stream};
 
 /// How many events are read at a time from a whole log.
 pub(super) const PAGE: usize = 1_000;
@@ -220,6 +220,16 @@ impl LogReader for SqliteReader {
             }
         }
         Ok(records)
+    }
+
+    fn at(&mut self, positions: &[Position], bytes: usize) -> Result<Vec<Record>, LogError> {
+        // Locking the file for each event would take longer than reading it.
+        let transaction = self.connection.unchecked_transaction()?;
+        let read = |after, most| self.shared.read(&transaction, after, most);
+        let events = read_runs(positions, bytes, StoredEvent::bytes, read)?;
+        // Their replacements may be newer than the transaction.
+        drop(transaction);
+        events.into_iter().map(|event| self.record_of(event)).collect()
     }
 
     fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
