@@ -2,52 +2,16 @@
 //
 // The package and the server both run this file, so it uses nothing but the language. A host makes one `Decider` for
 // each decider of a program. For a command it calls `folded`, and then `decide` with the events after that version.
-// When a version no longer names the same events, it calls `forget`, or it gives both calls `markAt`.
-
-/** The most streams whose states a decider keeps. */
-const MOST_STREAMS = 1_000;
-
-/** A stream of this length keeps so many of its latest states, for undos and for commands that are repeated. */
-const [LONG_STREAM, LONG_STREAM_STATES] = [500, 8];
 
 /** The most issues of a schema that a node reports. */
 const MAX_ISSUES = 100;
 
-/** The prototypes of objects whose whole content can be read and put back. */
-const OPEN = new Set([null, ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype)]);
-
-/**
- * Returns a function that undoes all later changes to a state, or undefined if a part of it may hide some.
- * A copy would not do, since deciders may compare objects by identity.
- */
-function undoOf(state) {
-  const [objects, steps] = [new Set(), []];
-  const reach = (value) => Object(value) === value && objects.add(value);
-  reach(state);
-  for (const object of objects) {
-    if (typeof object === "function" || !OPEN.has(Object.getPrototypeOf(object))) return undefined;
-    const keys = Reflect.ownKeys(object);
-    const fields = keys.map((key) => Object.getOwnPropertyDescriptor(object, key));
-    if (fields.some((field) => !("value" in field))) return undefined;
-    const entries = object instanceof Map || object instanceof Set ? [...object.entries()] : undefined;
-    const time = object instanceof Date ? object.getTime() : undefined;
-    for (const { value } of fields) reach(value);
-    for (const entry of entries ?? []) entry.forEach(reach);
-    steps.push(() => {
-      if (entries) object.clear();
-      for (const [key, value] of entries ?? []) object instanceof Map ? object.set(key, value) : object.add(key);
-      if (time !== undefined) object.setTime(time);
-      const now = Reflect.ownKeys(object);
-      const isAsBefore = (key, at) => key === keys[at] && Object.is(object[key], fields[at].value);
-      if (now.length === keys.length && now.every(isAsBefore)) return true;
-      // All fields go, so that they come back in their order.
-      for (const key of now) Reflect.deleteProperty(object, key);
-      const isPutBack = keys.every((key, at) => Reflect.defineProperty(object, key, fields[at]));
-      return isPutBack && Reflect.ownKeys(object).length === keys.length;
-    });
+/** Folds the whole stream for each command. The package gives a definition the class of `decider-states.ts` as `~states`. */
+class NoStates {
+  constructor(initial, evolve) {
+    this.folded = () => 0;
+    this.decide = ({ events }, decide) => decide(events.reduce((state, event) => evolve(state, event), initial()));
   }
-  // It fails for an object that was changed and then frozen.
-  return () => steps.every((step) => step());
 }
 
 /** Returns true for an object that is not a list. */
@@ -114,8 +78,7 @@ function contextOf(asked, find, { exactJson, dataJson }) {
 
 /** The decider of a program, checked. */
 export class Decider {
-  #initial;
-  #evolve;
+  #states;
   /** For each type under which a command is sent: its plain type, its version and its function. */
   #commands = new Map();
   /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
@@ -124,10 +87,6 @@ export class Decider {
   #json;
   /** The part `writes` of its application. */
   #writes;
-  /** For each stream, the state after its confirmed events, and the latest ones. The stream that was used last is last. */
-  #kept = new Map();
-  /** The stream whose latest state `folded` has put back, until the program gets that state. */
-  #ready;
 
   constructor(definition) {
     if (!isObject(definition)) {
@@ -144,8 +103,7 @@ export class Decider {
       throw new TypeError("expected `decide` to have a function for each type of command");
     }
     this.source = source;
-    this.#initial = initial;
-    this.#evolve = evolve;
+    this.#states = new (definition["~states"] ?? NoStates)(initial, evolve);
     for (const [type, run] of Object.entries(decide)) {
       for (const [at, sent] of (definition["~versions"]?.(type) ?? [type]).entries()) this.#commands.set(sent, { type, version: at + 1, run });
     }
@@ -159,48 +117,9 @@ export class Decider {
     return [...this.#commands.keys()];
   }
 
-  /** Drops the kept states of a stream, or of all streams. */
-  forget(stream) {
-    if (stream === undefined) this.#kept.clear();
-    else this.#kept.delete(stream);
-  }
-
-  /**
-   * Returns the version of the latest state that is kept of a stream, or 0. With `markAt`, a state counts only while
-   * `markAt(version)` is what it was when the state was kept.
-   */
+  /** Returns the version of the latest state that is cached for a stream, or 0. `markAt(version)` names its events. */
   folded(stream, markAt) {
-    const kept = this.#kept.get(stream) ?? [];
-    while (kept.length > 0 && !(kept.at(-1).mark === markAt?.(kept.at(-1).count) && kept.at(-1).undo())) kept.pop();
-    this.#ready = stream;
-    return kept.at(-1)?.count ?? 0;
-  }
-
-  /** Returns the state after the events, and keeps it. */
-  #fold(stream, events, markAt, confirmed) {
-    if (this.#ready !== stream) this.folded(stream, markAt);
-    this.#ready = undefined;
-    const kept = this.#kept.get(stream) ?? [];
-    let { state, count = 0 } = kept.at(-1) ?? {};
-    const before = events.length > 0 ? events[0].version - 1 : count;
-    const last = before + events.length;
-    if (before > count || last < count) {
-      throw new Error(`expected the events after version ${count}, found those from ${before + 1} to ${last}`);
-    }
-    const firm = confirmed ?? last;
-    if (kept.length === 0) state = this.#initial();
-    for (const end of [firm, last]) {
-      if (end <= count) continue;
-      for (; count < end; count += 1) state = this.#evolve(state, events[count - before]);
-      const undo = undoOf(state);
-      if (undo) kept.push({ state, count, mark: markAt?.(end), undo });
-    }
-    const base = kept.findLast((one) => one.count <= firm);
-    this.#kept.delete(stream);
-    const first = kept.length - (count < LONG_STREAM ? 1 : LONG_STREAM_STATES);
-    this.#kept.set(stream, kept.filter((one, at) => one === base || at >= first));
-    if (this.#kept.size > MOST_STREAMS) this.#kept.delete(this.#kept.keys().next().value);
-    return state;
+    return this.#states.folded(stream, markAt);
   }
 
   /**
@@ -208,16 +127,20 @@ export class Decider {
    *
    * - `command` is JSON: `{ type, stream, data, time, user?: NAME, rights?: { role, groups, claims }, reaction?: NAME }`.
    *   Without `user` or `rights`, these are not known.
-   * - `events` is JSON: `[{ type, version, data, time?, user?: { id } }]`. They may begin before the kept version.
+   * - `events` is JSON: `[{ type, version, data, time?, user?: { id } }]`.
    * - `row(view, question)` gets JSON: a key as a list, or a range. It returns a list of objects with cells as a query
    *   has them, or undefined if it cannot read the question.
-   * - `markAt` and `confirmed`, the version of the last event that is not predicted, may be left out.
+   * - `markAt` and `confirmed`, the version of the last event that is not predicted, are only for cached states.
    *
    * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
    */
   decide(command, events, row, markAt, confirmed) {
     const asked = this.#json.parseExact(command);
-    const state = this.#fold(asked.stream, this.#json.parseExact(events), markAt, confirmed);
+    const tail = { stream: asked.stream, events: this.#json.parseExact(events), markAt, confirmed };
+    return this.#states.decide(tail, (state) => this.#decideFrom(state, asked, row));
+  }
+
+  #decideFrom(state, asked, row) {
     const { type, version, run } = this.#commands.get(asked.type);
     asked.type = type;
     // A reaction belongs to the module that runs, so its row needs no conversion.

@@ -132,7 +132,7 @@ export function start(natives: Natives) {
       const given = app.deciders ?? [];
       deciders = decidersOf(app).map((rules, index) => {
         const functions = given[index];
-        // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
+        // The node's log is never rewound, so it keeps states by cheaper means than a page.
         const initial = typeof functions?.initial === "function" ? () => current : undefined;
         const evolve: Functions["evolve"] = (state, event) => {
           setClock(event);

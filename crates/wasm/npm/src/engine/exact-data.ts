@@ -1,13 +1,17 @@
 // Lets every engine check the objects that it is given, and its handlers and deciders get large integers exactly.
 //
-// `projector.js` and `decider.js` can import nothing, so they ask a definition for its `~json`.
+// `projector.js` and `decider.js` can import nothing, so they ask a definition for its `~json` and `~states`.
 
 import { dataJson, exactJson, parseExact } from "../app/exact-json.js";
 import { takeValue } from "../app/take-value.js";
 import { guard } from "../border.js";
 import { Engine } from "../exports.js";
+import { DeciderStates } from "./decider-states.js";
 
-const JSON_FUNCTIONS = { parseExact, exactJson, dataJson };
+const IMPORTS = new Map<PropertyKey, unknown>([
+  ["~json", { parseExact, exactJson, dataJson }],
+  ["~states", DeciderStates],
+]);
 
 /** The methods whose objects cross as JSON. */
 const DATA_METHODS = [
@@ -25,9 +29,9 @@ const DATA_METHODS = [
 let isInstalled = false;
 
 /** A copy would miss the methods of a class. The engine says what is wrong with a definition that is no object. */
-function withJson(definition: unknown): unknown {
+function withImports(definition: unknown): unknown {
   if (typeof definition !== "object" || !definition) return definition;
-  return new Proxy(definition, { get: (own, name) => (name === "~json" ? JSON_FUNCTIONS : Reflect.get(own, name)) });
+  return new Proxy(definition, { get: (own, name) => IMPORTS.get(name) ?? Reflect.get(own, name) });
 }
 
 function takeArgument(value: unknown): unknown {
@@ -40,7 +44,7 @@ function takeArgument(value: unknown): unknown {
 export function installExactData(): void {
   if (isInstalled) return;
   isInstalled = true;
-  mapArguments(["register", "registerDecider"], withJson);
+  mapArguments(["register", "registerDecider"], withImports);
   mapArguments(DATA_METHODS, takeArgument);
 }
 
