@@ -1,4 +1,4 @@
-// The rules of an order. They know nothing of Everview, and the server and the page both import them.
+// The rules of an order. They know nothing of Everview.
 
 import type { Event } from "@event-driven-io/emmett";
 

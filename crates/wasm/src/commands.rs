@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use everview_core::command::{CommandBus, MessageError, Outbox, Past, RejectionReason};
+use everview_core::json::Json;
 use everview_core::{self as core, DispatchError, command};
 use everview_sync::client::{Ahead, Predictions};
 use everview_sync::javascript::{self, Command, Outcome, Pending};
@@ -198,6 +199,17 @@ impl Engine {
         self.check()?;
         Ok(taken)
     }
+}
+
+/// Throws `argument-invalid` unless an event can hold some JSON as its data.
+///
+/// @internal
+#[wasm_bindgen(js_name = requireData)]
+pub fn require_data(json: &str) -> Result<(), JsValue> {
+    // The event is one more level of nesting.
+    Json::parse(&format!("[{json}]")).map(drop).map_err(|error| {
+        Code::ArgumentInvalid.error(format!("the command cannot be stored: {}", error.problem))
+    })
 }
 
 /// Returns the error for a command without a decision.

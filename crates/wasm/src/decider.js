@@ -35,7 +35,7 @@ const needsServer = (message) => Object.assign(new Error(message), { needsServer
 
 /** Returns the sender. Only `id` is enumerable, so that a rule which stores `user` stores no claims. */
 function userOf({ user: id, rights = id === "$anonymous" ? {} : undefined }) {
-  if (id === undefined) throw needsServer("the user is not known until the server has answered once");
+  if (id === undefined) throw needsServer("the user is not known until the server has answered once, or the backend has a `user`");
   const part = (name, usual) => ({
     get() {
       if (!rights) throw needsServer(`only the server knows \`user.${name}\``);

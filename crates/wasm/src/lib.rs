@@ -41,6 +41,7 @@ mod values;
 
 use std::cell::RefCell;
 
+pub use commands::require_data;
 pub use decider::DeciderDefinition;
 #[doc(hidden)]
 pub use domain::set_domain;
@@ -49,7 +50,9 @@ pub use follower::Follower;
 pub use header::{require_key, token_refusal};
 pub use later_events::{event_samples, later_versions, names_type, set_later_events, stream_at};
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
-pub use live::{forget_user, note_posted, predicted_rejections, rule_exceptions, show_posted};
+pub use live::{
+    forget_user, note_posted, predicted_rejections, rule_exceptions, set_user, show_posted,
+};
 pub use local_log::{LocalSteps, event_lines};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;

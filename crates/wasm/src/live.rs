@@ -133,6 +133,15 @@ pub fn forget_user(engine: &Engine) {
     engine.commands.environment.user.take();
 }
 
+/// Names the user of a backend, whom deciders see and who causes the predicted events.
+///
+/// @internal
+#[wasm_bindgen(js_name = setUser)]
+pub fn set_user(engine: &mut Engine, user: String) {
+    engine.commands.outbox.set_user(Some(user.clone()));
+    engine.commands.environment.user.replace(Some(user));
+}
+
 /// Notes how far such a command has come. Returns true if it is still shown.
 ///
 /// @internal

@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import express from "express";
-import { decide } from "../order.ts";
 import { eventsAfter, handle, isStorable } from "./store.ts";
 
 const port = Number(process.env.PORT ?? 4320);
@@ -20,8 +19,8 @@ app.get("/api/events", async (request, response) => {
 
 app.post("/api/commands", express.json(), async (request, response) => {
   const { type, stream, data, key } = request.body ?? {};
-  if (![type, stream, key].every(isName) || !Object.hasOwn(decide, type) || !data)
-    return response.status(422).type("text").send("Expected a known type, a stream, data and a key.");
+  if (![type, stream, key].every(isName))
+    return response.status(422).type("text").send("Expected a type, a stream and a key.");
   const reason = await handle({ type, stream, data, key });
   if (reason !== undefined) return response.status(422).type("text").send(reason);
   response.status(204).end();

@@ -2,15 +2,9 @@
 // order of their positions, and each command's key has one outcome.
 
 import { getPostgreSQLEventStore } from "@event-driven-io/emmett-postgresql";
+import { decide, type SentCommand } from "everview";
 import pg from "pg";
-import { decide, evolve, initialState, type OrderEvent } from "../order.ts";
-
-export interface OrderCommand {
-  type: keyof typeof decide;
-  stream: string;
-  data: object;
-  key: string;
-}
+import { app } from "../app.ts";
 
 const PAGE_EVENTS = 1_000;
 const WRITE_LOCK = 1;
@@ -46,7 +40,7 @@ export function isStorable(value: unknown): boolean {
 }
 
 /** Carries out a command. Returns the reason if it is rejected. */
-export async function handle(command: OrderCommand): Promise<string | undefined> {
+export async function handle(command: SentCommand): Promise<string | undefined> {
   const client = await pool.connect();
   try {
     // At a stricter level, the transaction would not see what is committed while it waits for the lock.
@@ -65,7 +59,8 @@ export async function handle(command: OrderCommand): Promise<string | undefined>
   }
 }
 
-async function decideOnce(client: pg.PoolClient, { type, stream, data, key }: OrderCommand) {
+async function decideOnce(client: pg.PoolClient, command: SentCommand) {
+  const { stream, key } = command;
   const earlier = await client.query<{ reason: string | null }>(
     `SELECT reason FROM rejections WHERE key = $1
      UNION SELECT NULL FROM emt_messages WHERE stream_id = $2 AND message_metadata->>'commandKey' = $1`,
@@ -74,15 +69,14 @@ async function decideOnce(client: pg.PoolClient, { type, stream, data, key }: Or
   if (earlier.rows.length > 0) return earlier.rows[0].reason ?? undefined;
 
   const store = getPostgreSQLEventStore(url, { connectionOptions: { client }, schema: { autoMigration: "None" } });
-  const { state } = await store.aggregateStream(stream, { evolve, initialState });
-  const decided = decide[type](state, data);
+  const decided = await decide(app, command, { events: async () => (await store.readStream(stream)).events });
   const decision = isStorable(decided) ? decided : { rejected: "The data has a character that cannot be stored." };
   if ("rejected" in decision) {
     await client.query("INSERT INTO rejections VALUES ($1, $2)", [key, decision.rejected]);
     return decision.rejected;
   }
-  const events = decision.map((event) => ({ ...event, metadata: { commandKey: key } }));
+  const events = decision.events.map(({ type, data }) => ({ type, data: Object(data), metadata: { commandKey: key } }));
   // This has to be the last write: Emmett commits the transaction, which releases the lock.
-  await store.appendToStream<OrderEvent>(stream, events);
+  await store.appendToStream(stream, events);
   return undefined;
 }

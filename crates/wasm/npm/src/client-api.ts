@@ -1,5 +1,6 @@
 // The exports of the main entry point that belong to `Everview`.
 
+export type { BackendUser, DecideOptions, Decision, EventToStore, StoredEvent } from "./app/backend-decision.js";
 export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
 export type { AppTypes, Cells, Checked, Found, RowOf, TypesOf } from "./app/typing.js";
 export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";

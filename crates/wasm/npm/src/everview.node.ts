@@ -1,6 +1,8 @@
 // The package for Node.js, where the engine costs no download. It compiles the module's file. Importing and unpacking
 // the copy in its scripts takes longer than all the rest, so that is only a fallback.
 
+import type { DecideOptions, Decision } from "./app/backend-decision.js";
+import type { App } from "./app.js";
 import { type Input, whole } from "./compile.js";
 import { installExactData } from "./engine/exact-data.js";
 import { loadOnce } from "./load.js";
@@ -39,4 +41,11 @@ whole.replacement = findModule;
 export function init(input?: Input | Promise<Input>): Promise<void> {
   installExactData();
   return loadOnce(() => whole.compile(() => input ?? (whole.replacement ?? findModule)()));
+}
+
+/** Decides a command, like the `decide` of `everview.ts`. */
+export async function decide(app: App, command: unknown, options: DecideOptions): Promise<Decision> {
+  // Node.js loads each script by itself, and only backends need these.
+  const [{ decideCommand }] = await Promise.all([import("./engine/backend-decider.js"), init()]);
+  return decideCommand(app, command, options);
 }

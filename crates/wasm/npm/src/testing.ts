@@ -1,4 +1,4 @@
-// `everview/testing`: tests an application on a real node, with a clock that only the test moves.
+// `everview/testing`: tests an application on a real node, with a clock that only the test moves, or on a backend in memory.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -17,6 +17,7 @@ import { type EventInput, newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 
 export { type CommandInvalidError, isCommandInvalid } from "./app/command-invalid.js";
+export { TestBackend } from "./cli/testing/backend.js";
 export type { FieldIssue } from "./messages/field-issue.js";
 
 /** The maximum number of jobs that `work` lists for a reaction. */

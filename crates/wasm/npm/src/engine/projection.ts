@@ -5,9 +5,10 @@
 //
 // An index is never reused, not even by the next engine of a host. So rows with equal cells have the same state.
 
+import type { RuleContext } from "../app/backend-decision.js";
 import { isProjection, type Projection } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
-import type { ContextDecider, DecideContext, Projector } from "../exports.js";
+import type { ContextDecider, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../messages/change.js";
 import { hasFields } from "../messages/share-value.js";
 import { FrozenReducer } from "./frozen-state.js";
@@ -40,8 +41,6 @@ interface RunningView {
 
 type RowId = string | number | bigint;
 
-type RowContext = DecideContext & { rows(view: string, range: object): AnyRow[] };
-
 /** The states of all projections of an `Everview`. */
 export class ProjectionStates {
   /** True in a worker, whose rows reach the page as copies. */
@@ -69,9 +68,9 @@ export class ProjectionStates {
     if (functions.length === 0 || functions.some(([, run]) => typeof run !== "function")) return decider;
     const decide = functions.map(([type, run]) => [
       type,
-      (state: unknown, data: unknown, context: RowContext) => {
+      (state: unknown, data: unknown, context: RuleContext) => {
         const { row, rows } = context;
-        const reads: Pick<RowContext, "row" | "rows"> = {
+        const reads: Pick<RuleContext, "row" | "rows"> = {
           row: (view, key) => this.rowOf(row(view, key)),
           rows: (view, range) => rows(view, range).map((found) => this.rowOf(found)),
         };

@@ -5,7 +5,7 @@
 // which go to the stand-in for good.
 
 import { coded } from "../border.js";
-import { forgetUser, predictedRejections, showPosted } from "../engine/bindings.js";
+import { forgetUser, predictedRejections, setUser, showPosted } from "../engine/bindings.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import { SseReader } from "../engine/sse-reader.js";
 import type { Command, Outcome } from "../exports.js";
@@ -49,6 +49,9 @@ export class FollowingMode implements EngineMode, ServerLink {
     this.#backend = backend && new BackendProxy(backend, context.offline.pushLock(backend.name), context.tell);
     forgetUser(standIn.engine);
     this.#connection = new Connection(context.setup.newEngine());
+    // A node names the user itself.
+    if (backend?.user !== undefined) setUser(this.#connection.engine, backend.user);
+    else if (backend) forgetUser(this.#connection.engine);
   }
 
   /** The connection, once it has found a node or a backend. */

@@ -3,6 +3,7 @@
 export interface BackendSettings {
   id: number;
   name: string;
+  user: string | undefined;
   pollMs: number | undefined;
   /** The JSON of its mapping. */
   mapping: string | undefined;

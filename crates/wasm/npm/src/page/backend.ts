@@ -82,6 +82,8 @@ export type PushOutcome = void | { rejected?: string | null | undefined } | { st
 export interface Backend<Cursor extends BackendCursor = string, Pulled = EventPage<Cursor>> {
   /** The name under which `keep` stores its events and commands. */
   readonly name: string;
+  /** The signed-in user, whom deciders see as `user.id`. Without it, a rule that reads `user` makes no prediction. */
+  readonly user?: string | undefined;
   /** The milliseconds between two checks for events that `listen` has not announced; 10,000 by default. */
   readonly pollMs?: number | undefined;
   /** The names that the fields have in the responses of `pull`. */
@@ -108,6 +110,7 @@ type AnyBackend = Backend<BackendCursor, unknown>;
 
 const BACKEND_MEMBERS: OptionKinds<AnyBackend> = {
   name: "string",
+  user: "string",
   pollMs: "number",
   mapping: "object",
   pull: "function",
@@ -152,7 +155,7 @@ export class FollowedBackend {
   ) {
     const { pollMs = backend.pollMs } = options;
     check(backend, pollMs);
-    this.settings = { id, name: backend.name, pollMs, mapping: JSON.stringify(backend.mapping) };
+    this.settings = { id, name: backend.name, user: backend.user, pollMs, mapping: JSON.stringify(backend.mapping) };
     this.backend = backend;
     this.respond = respond;
   }
@@ -175,11 +178,11 @@ export class FollowedBackend {
 }
 
 function check(backend: AnyBackend, pollMs: number | undefined): void {
-  const { name, mapping, pull, push, listen } = backend;
+  const { name, user, mapping, pull, push, listen } = backend;
   // A backend may have members of its own. But one that differs from ours only in case is a slip.
   const known = Object.keys(BACKEND_MEMBERS).map((member) => member.toLowerCase());
   const alike = Object.entries(backend).filter(([member]) => known.includes(member.toLowerCase()));
-  requireOptions({ ...Object.fromEntries(alike), push, listen }, BACKEND_MEMBERS, "backend");
+  requireOptions({ ...Object.fromEntries(alike), user, push, listen }, BACKEND_MEMBERS, "backend");
   if (mapping) requireOptions(mapping, MAPPING_FIELDS, "mapping");
   requireKind(name, "string", "name");
   requireKind(pull, "function", "pull");

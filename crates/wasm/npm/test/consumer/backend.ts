@@ -1,6 +1,9 @@
 // The forms in which programs write a backend.
 
-import { type Backend, Everview, type SentCommand } from "everview";
+import { type Backend, decide, Everview, type SentCommand } from "everview";
+import { defineApp } from "everview/app";
+import { TestBackend } from "everview/testing";
+import { z } from "zod";
 
 interface StoredEvent {
   id: string;
@@ -48,3 +51,15 @@ await db.follow({
 // @ts-expect-error An event needs a cursor.
 await db.follow({ name: "orders", pull: () => ({ events: [{ id: "1", type: "Paid" }], hasMore: false }) });
 await db.follow({ name: "orders", pull: new Api().pull, push: () => fetch("/commands") });
+
+const tally = defineApp({ events: { Counted: z.object({ n: z.number() }), Named: z.object({ name: z.string() }) } });
+const decision = await decide(tally, "any body", {
+  events: () => [{ type: "Counted", time: null }],
+  rows: (_, { eq }) => [{ name: eq?.name }],
+});
+for (const event of "events" in decision ? decision.events : []) {
+  if (event.type === "Counted") event.data.n.toFixed();
+  // @ts-expect-error
+  else event.data.n;
+}
+await (await Everview.open({ app: tally })).follow(new TestBackend(tally).as("ann"));

@@ -1,10 +1,9 @@
 // Decides what the engine of an `Everview` gets.
 
 import { decidersOf } from "../../app/deciders.js";
+import { withDerivedVersions } from "../../app/derived-versions.js";
 import { functionNames } from "../../app/imported-functions.js";
-import { derivedOnes, inPlaceRefusal, withVersions } from "../../app/versions.js";
-import { coded } from "../../border.js";
-import type { Definitions, Upcasters } from "../../definitions.js";
+import type { Definitions } from "../../definitions.js";
 import type { ContextDecider } from "../../exports.js";
 import type { OpenOptions } from "../options.js";
 
@@ -27,17 +26,4 @@ export function planOf(options: OpenOptions, given: Definitions, hasOwnWorker: b
   }
   if (!app || !hasOwnWorker || definitions.projectors.length + deciders.length === 0) return { definitions, deciders };
   return { definitions: { ...definitions, projectors: [], imported: functionNames(app) }, deciders: [] };
-}
-
-/** Returns definitions with the versions that their upcasters imply. Throws for one whose version cannot be derived. */
-export function withDerivedVersions(definitions: Definitions, given: Upcasters | undefined): Definitions {
-  if (!given) return definitions;
-  // The text has them as they were at the call.
-  const written: { upcasters: Upcasters } = JSON.parse(`${definitions.text}`);
-  const { upcasters } = written;
-  for (const from of derivedOnes(upcasters)) {
-    const refusal = inPlaceRefusal(from, upcasters[from]);
-    if (refusal) throw coded("definitions-invalid", refusal);
-  }
-  return { ...definitions, text: JSON.stringify({ ...written, upcasters: withVersions(upcasters) }) };
 }

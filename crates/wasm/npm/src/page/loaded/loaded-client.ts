@@ -1,5 +1,6 @@
 // The parts of an `Everview` that work only with its engine, and so load with it.
 
+import { withDerivedVersions } from "../../app/derived-versions.js";
 import { AppUsage } from "../../app/outdated.js";
 import { requireKnownNames } from "../../app/unknown-names.js";
 import { versionNotices } from "../../app/version-ambiguities.js";
@@ -9,7 +10,7 @@ import { unsentCount } from "../../keep/unsent-count.js";
 import type { ClientParts } from "../client-parts.js";
 import { takeDefinitions } from "../options.js";
 import { Commands } from "./commands.js";
-import { planOf, withDerivedVersions } from "./engine-plan.js";
+import { planOf } from "./engine-plan.js";
 import { InputSender } from "./input-sender.js";
 import { openLocalLog, streamOf } from "./local-log.js";
 import { takeNews } from "./news.js";
