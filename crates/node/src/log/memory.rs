@@ -185,6 +185,6 @@ mod tests {
         assert_eq!(positions(log.at(&wanted, 100).unwrap()), [1, 2, 4, 6, 7]);
         assert_eq!(positions(log.at(&wanted, 7).unwrap()), [1, 2, 4, 6]);
         let beyond = log.at(&[Position::new(9)], 100).unwrap_err();
-        assert!(beyond.to_string().ends_with("there is no event 9"), "{beyond}");
+        assert!(beyond.to_string().ends_with("there is no event #9"), "{beyond}");
     }
 }
