@@ -41,7 +41,7 @@ test("a decider predicts a command, and the backend has the last word", async (c
   const Deposit = (_, { cents }, { user }) =>
     cents > 9 ? { rejected: "too much" } : [{ type: "Deposited", data: { cents: cents + 1, by: user.id } }];
   const app = { views, deciders: [{ source: "/bank", initial: () => 0, evolve: () => 0, decide: { Deposit } }] };
-  const bank = new Bank();
+  const bank = Object.assign(new Bank(), { user: "ann" });
   const { db, shown } = await follow(context, bank, { views: undefined, app });
   await db.send("Deposit", "ann", { cents: 1 });
   await db.send("Deposit", "ann", { cents: 10 });
