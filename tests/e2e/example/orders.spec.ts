@@ -138,6 +138,8 @@ async function openOrder(tab: Page, customer: string) {
     input.value = JSON.parse(json);
   }, JSON.stringify(customer));
   await click(tab, "Open an order");
+  // React resets the form a moment later, which would erase the next customer.
+  await expect(tab.getByLabel("Customer")).toHaveValue("");
 }
 
 test("any customer is stored as it was typed, or rejected without blocking the next", async ({ page }) => {
