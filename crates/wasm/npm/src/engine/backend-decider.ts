@@ -131,8 +131,9 @@ function predict(engine: Engine, command: Command, time: Date): Outcome {
     return engine.dispatch(command, time.getTime());
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
-    const isFinal = code === "command-invalid" || code === "argument-invalid";
-    return isFinal ? { status: "rejected", reason: message } : { status: "undecided", error: message };
+    return code === "command-invalid"
+      ? { status: "rejected", reason: message }
+      : { status: "undecided", error: message };
   }
 }
 

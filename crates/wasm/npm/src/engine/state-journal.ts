@@ -27,7 +27,7 @@ interface Call {
   /** In their order. Contents stand for a change that may have happened. */
   changes: StateChange[];
   /** The guarded collections whose whole contents are among the changes, and those whose entries are all watched. */
-  copied: Set<Collection>;
+  copied: Map<Collection, ObjectContents>;
   opened: Set<Collection>;
   hasHiddenParts: boolean;
 }
@@ -46,7 +46,7 @@ export class StateJournal {
   /** Begins a call that gets a state. */
   begin(state: unknown): void {
     this.#calls += 1;
-    this.#call = { number: this.#calls, changes: [], copied: new Set(), opened: new Set(), hasHiddenParts: false };
+    this.#call = { number: this.#calls, changes: [], copied: new Map(), opened: new Set(), hasHiddenParts: false };
     this.#watch(this.#call, [state]);
   }
 
@@ -148,17 +148,21 @@ export class StateJournal {
       call.changes.push({ object: collection, undo: () => collection.set(key, before) === collection });
   }
 
-  #copy(call: Call, collection: Collection): void {
-    if (call.copied.has(collection)) return;
-    call.copied.add(collection);
-    call.changes.push(new ObjectContents(collection, { withSlots: true }));
+  #copy(call: Call, collection: Collection): ObjectContents {
+    let contents = call.copied.get(collection);
+    if (!contents) {
+      contents = new ObjectContents(collection, { withSlots: true });
+      call.copied.set(collection, contents);
+      call.changes.push(contents);
+    }
+    return contents;
   }
 
   /** Watches all entries. The method may also be one that is newer than this file, and write. */
   #open(call: Call, collection: Collection): void {
     if (call.opened.has(collection)) return;
     call.opened.add(collection);
-    this.#copy(call, collection);
-    this.#watch(call, new ObjectContents(collection, { withSlots: true }).children);
+    // An entry that is newer than the copy comes from the decider, so it is new or watched already.
+    this.#watch(call, this.#copy(call, collection).children);
   }
 }
