@@ -45,6 +45,8 @@ export class EventCache {
   #loaded: StoredLog | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
   #head: BlockManifest = { client: "", count: 0, blocks: [] };
+  /** The number of events at the last read or write. Further ones have come from the server since. */
+  #seenCount = 0;
   /** True if the storage may have something that the engine no longer has. */
   #hasRemoved = true;
   /** True once the storage is another user's, or has had no room: trying again would take it from the commands. */
@@ -129,6 +131,7 @@ export class EventCache {
     // Blocks of an earlier release are read, and all written anew with the next save.
     this.#head = head.blockEvents === BLOCK_EVENTS ? head : { ...head, count: 0 };
     const tables = await this.tables.read(records.get(TABLES), head.blocks);
+    this.#seenCount = head.count;
     this.#loaded = [head.client, blocks, tables];
     // A process that was killed in the middle of a write has left blocks behind.
     this.#hasRemoved = records.size > blocks.length + (tables ? 2 : 1);
@@ -149,9 +152,10 @@ export class EventCache {
     if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
     const hasRemoved = this.#hasRemoved;
     if (hasRemoved) this.tables.forget();
-    // A tab without a connection may have events that another one has removed for good.
-    if (!hasRemoved && source.state?.status !== "live") return undefined;
-    this.#hasRemoved = false;
+    // A tab without a connection may have events that another one has removed for good. But one that has just got
+    // events must store them, even if the connection has ended since: they may stand for a command that is settled.
+    if (!hasRemoved && source.state?.status !== "live" && count <= this.#seenCount) return undefined;
+    [this.#hasRemoved, this.#seenCount] = [false, count];
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     // The tables end before the last block, which the next visit can then write anew without having the past.
     const covered = Math.max(Math.ceil(count / BLOCK_EVENTS) - 1, 0);

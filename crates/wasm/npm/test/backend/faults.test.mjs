@@ -218,6 +218,21 @@ describe("a faulty backend", { concurrency: true }, () => {
     assert.deepEqual([balance(), shown], [999_999 + bank.log.length, shown.toSorted((one, other) => one - other)]);
   });
 
+  test("a command that is confirmed just before an outage is in the next visit, offline", async (context) => {
+    const [bank, keep] = [new Bank([1]), newKeep()];
+    const { db, deposit } = await follow(context, bank, { keep });
+    bank.aroundPull = (run) => {
+      if (bank.log.length > 1) bank.fail();
+      return run();
+    };
+    await deposit(8);
+    assert.notEqual(db.connection.status, "live");
+    db.close();
+
+    const later = await follow(context, bank, { keep });
+    assert.deepEqual(await later.db.query({ view: "accounts" }), [{ subject: "ann", cents: 9 }]);
+  });
+
   test("a command for a dead backend is repeated with backoff", async (context) => {
     const bank = new Bank();
     const { deposit } = await follow(context, bank);
