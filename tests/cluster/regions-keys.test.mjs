@@ -97,3 +97,26 @@ test("both regions accept each retry, and refuse a key for another stream unless
   }
   await assertKeysHold();
 });
+
+test("a cached state takes in the other region's events, in their order", async (context) => {
+  const app = BANK.replace("=> cents + (", '=> (type === "Closed" ? 0 : cents) + (');
+  const regions = await started(context, 0, { app });
+  const [one, two] = regions.nodes;
+  const balances = () =>
+    Promise.all(regions.nodes.map(async (node) => (await command(node, "Tell", "a", {})).rejection.data.cents));
+  await command(one, "Deposit", "a", { cents: 1, times: 100 });
+  await converged(regions);
+  assert.deepEqual(await balances(), [100, 100]);
+
+  regions.unplug(true);
+  await command(two, "Close", "a", {});
+  await command(one, "Deposit", "a", { cents: 5 });
+  assert.deepEqual(await balances(), [105, 0]);
+  regions.unplug(false);
+  await converged(regions);
+  assert.deepEqual(await balances(), [5, 5]);
+
+  await command(two, "Deposit", "a", { cents: 1, times: 50 });
+  await converged(regions);
+  assert.deepEqual(await balances(), [55, 55]);
+});

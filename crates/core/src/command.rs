@@ -320,7 +320,8 @@ impl CommandBus {
         Ok(())
     }
 
-    pub(crate) fn decider(&self, command_type: &str) -> Option<&dyn AnyDecider> {
+    #[doc(hidden)]
+    pub fn decider(&self, command_type: &str) -> Option<&dyn AnyDecider> {
         self.deciders.get(command_type).map(|it| &*it.decider)
     }
 

@@ -150,7 +150,8 @@ pub(crate) struct Rules {
     stage: RulesStage,
     status: watch::Sender<RulesStatus>,
     is_shared: bool,
-    has_regions: bool,
+    /// The number of times that all states were dropped.
+    generation: u64,
     /// The lineage of the log that states were folded from, and its head when the group began.
     lineage: Option<Lineage>,
     head: Position,
@@ -163,7 +164,6 @@ impl Rules {
         status: watch::Sender<RulesStatus>,
         given: Option<Arc<AppModule>>,
         is_shared: bool,
-        has_regions: bool,
     ) -> Self {
         Self {
             hash: None,
@@ -171,7 +171,7 @@ impl Rules {
             stage: RulesStage::Without,
             status,
             is_shared,
-            has_regions,
+            generation: 0,
             lineage: None,
             head: Position::START,
             written: Position::START,
@@ -298,7 +298,6 @@ impl Rules {
             sandbox,
             description,
             kept: StateCache::default(),
-            keeps_states: !self.has_regions,
             timeout: if self.is_shared { SHARED_TIMEOUT } else { OWN_TIMEOUT },
             head: self.head,
             spent: Duration::ZERO,
@@ -323,12 +322,18 @@ impl Rules {
     }
 
     /// Drops all kept states, also those of deciders in Rust.
-    pub(crate) fn forget(&self, bus: &CommandBus) {
+    pub(crate) fn forget(&mut self, bus: &CommandBus) {
+        self.generation += 1;
         bus.forget_after(Position::START);
         if let Some(loaded) = self.loaded() {
             let LoadedModule { sandbox, kept, .. } = &mut *loaded.borrow_mut();
             sandbox.forget(kept.drop_all());
         }
+    }
+
+    /// Returns a number that changes whenever all states are dropped.
+    pub(crate) const fn generation(&self) -> u64 {
+        self.generation
     }
 
     /// Begins a group after `head`. States go if they have events of a group that was not written, or
@@ -401,10 +406,10 @@ impl Rules {
         }
     }
 
-    /// Returns how far the decider of a type has folded a stream, if it keeps states.
+    /// Returns how far the decider of a type has folded a stream.
     pub(crate) fn folded(&self, name: &str, stream: &str) -> Option<LastFoldedEvent> {
         let loaded = self.loaded()?.borrow();
-        let decider = loaded.decider_of(name).filter(|_| loaded.keeps_states)?;
+        let decider = loaded.decider_of(name)?;
         Some(loaded.kept.get(&key_of(decider, stream)))
     }
 

@@ -36,6 +36,7 @@ mod local_log;
 mod metadata;
 mod permissions;
 mod precondition;
+mod receipt;
 mod recent_commands;
 mod region_clock;
 mod rows;
@@ -43,6 +44,7 @@ mod rules;
 mod shared_log;
 #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
 mod source;
+mod stream_order;
 mod trial;
 mod upcasters;
 mod user;
@@ -281,6 +283,7 @@ struct WriterThread<L> {
     rules: Rules,
     /// None unless there are regions.
     clock: Option<RegionClock>,
+    orders: stream_order::StreamOrders,
     metrics: Metrics,
     failure: watch::Sender<Option<String>>,
     hold: watch::Receiver<TransactionHold>,
@@ -414,7 +417,7 @@ impl Writer {
             let clock = region.map(RegionClock::new);
             let critical = CriticalViews::new(views.rust_code.subscribe());
             let views = WriterViews::new(views);
-            let rules = Rules::new(status, module, is_shared, clock.is_some());
+            let rules = Rules::new(status, module, is_shared);
             let failure = failure_sender;
             let mut thread = WriterThread {
                 log,
@@ -425,6 +428,7 @@ impl Writer {
                 reaction_commands: Vec::new(),
                 rules,
                 clock,
+                orders: stream_order::StreamOrders::default(),
                 metrics,
                 failure,
                 hold,

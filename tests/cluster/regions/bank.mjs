@@ -26,6 +26,7 @@ export const BANK = `export default {
       Withdraw: (cents, data) => (cents < data.cents ? { rejected: "too little" } : [{ type: "Withdrawn", data }]),
       Close: (_, data) => [{ type: "Closed", data }],
       Book: (_, data) => [{ type: "Booked", data }],
+      Tell: (cents) => ({ rejected: "it only tells", details: { cents } }),
       Free: (_, data) => [{ type: "Freed", data }],
     },
   }],

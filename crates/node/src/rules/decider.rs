@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use everview_core::command::{
-    AnyDecider, Context, DecisionAcross, DispatchError, MessageError, StreamDraft,
+    AnyDecider, Context, DecisionAcross, DispatchError, MessageError, RejectionReason, StreamDraft,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{Event, Position};
@@ -39,8 +39,6 @@ pub(super) struct LoadedModule {
     pub(super) sandbox: Sandbox,
     pub(super) description: AppDescription,
     pub(super) kept: StateCache,
-    /// False with regions, where a late event may belong before those of a state.
-    pub(super) keeps_states: bool,
     pub(super) timeout: Duration,
     /// The last event that is written.
     pub(super) head: Position,
@@ -74,16 +72,13 @@ impl LoadedModule {
         events: &[Event<'_>],
     ) -> Result<usize, DispatchError> {
         let key = key_of(decider, context.stream);
-        let version = self.kept.get(&key).version;
+        let before = self.kept.get(&key);
         let events = &events[..events.len().min(FOLD_PAGE)];
-        let call = host_call(decider, version, context, events)?;
+        let call = host_call(decider, before.version, context, events)?;
         let count: usize = self.call(call, command_type, context)?.parse().unwrap_or_default();
-        let last = count.checked_sub(1).and_then(|index| events.get(index));
-        let last = last.ok_or_else(|| undecided(command_type, "no event was folded".into()))?;
-        self.keep(
-            key,
-            LastFoldedEvent { version: version + count as u64, position: last.position },
-        );
+        let folded = events.get(..count).filter(|folded| !folded.is_empty());
+        let folded = folded.ok_or_else(|| undecided(command_type, "no event was folded".into()))?;
+        self.keep(key, before.after(folded));
         Ok(count)
     }
 
@@ -96,24 +91,25 @@ impl LoadedModule {
     ) -> Result<DecisionAcross, DispatchError> {
         let key = key_of(decider, context.stream);
         let version = context.version();
-        // A repeated key is checked on the stream as it was.
-        if version < self.kept.get(&key).version || !self.keeps_states {
+        // A repeated key is checked on the stream as it was, and another region's event may belong before others.
+        if context.mark(self.kept.get(&key).version).is_none() {
             self.kept.remove(&key);
         }
         let mut folded = self.kept.get(&key).version;
         let mut events = context.events_after(folded)?;
-        let last = events.last().map_or(self.kept.get(&key).position, |event| event.position);
+        let last = self.kept.get(&key).after(events);
+        let is_lasting = context.mark(version).is_some();
         while FEW_EVENTS < events.len() as u64 {
             let count = self.fold(decider, command_type, context, events)?;
             events = &events[count..];
             folded += count as u64;
         }
-        let may_keep = self.keeps_states && CACHED_FROM <= version;
+        let may_keep = is_lasting && CACHED_FROM <= version;
         let mut call = host_call(decider, folded, context, events)?;
         call.command = Some((command_json(context, command_type, data), may_keep));
         let reply = self.call(call, command_type, context)?;
         if reply.starts_with('+') {
-            self.keep(key, LastFoldedEvent { version, position: last });
+            self.keep(key, last);
         }
         read_decision(command_type, reply.get(1..).unwrap_or_default(), &mut self.issues)
     }
@@ -249,7 +245,7 @@ fn read_decision(
 ) -> Result<DecisionAcross, DispatchError> {
     let failed = |problem: String| undecided(command_type, problem);
     let reply = Json::parse(reply).map_err(|error| failed(format!("its events: {error}")))?;
-    if let Some(reason) = reply.as_str() {
+    if let Some(reason) = RejectionReason::from_script(reply) {
         return Ok(Err(reason[..reason.floor_char_boundary(MAX_REASON_BYTES)].into()));
     }
     let text = |name| reply.get(name)?.as_str().map(|it| super::console::shortened(&it).into());

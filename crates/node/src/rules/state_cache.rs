@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem;
 
-use everview_core::Position;
+use everview_core::{Event, Position};
 
 /// The maximum number of states of one generation. There are two.
 const GENERATION: usize = 5_000;
@@ -13,6 +13,14 @@ const GENERATION: usize = 5_000;
 pub(crate) struct LastFoldedEvent {
     pub(crate) version: u64,
     pub(crate) position: Position,
+}
+
+impl LastFoldedEvent {
+    /// Returns it after further events. With two regions, their positions need not ascend.
+    pub(super) fn after(self, events: &[Event<'_>]) -> Self {
+        let position = events.iter().map(|event| event.position).fold(self.position, Position::max);
+        Self { version: self.version + events.len() as u64, position }
+    }
 }
 
 /// The kept states by their keys. Methods return the keys of those that the sandbox must drop.

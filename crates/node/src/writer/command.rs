@@ -13,17 +13,17 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
 
 use everview_core::command::{
-    Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError, Outcome, Receipt,
-    RowAnswer, RowRange, StoreError, StreamMark,
+    AnyDecider, Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError,
+    Outcome, Receipt, RowAnswer, RowRange, StoreError, StreamMark,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
 use everview_sync::wire::EventStamp;
-use serde::{Deserialize, Serialize};
 
 use super::command_mark;
 use super::commit_batch::CommitBatch;
 use super::permissions::{WritePermission, remember_refusal, with_cause};
+use super::receipt::StoredReceipt;
 use super::region_clock::RegionClock;
 use super::rows::{NotYet, WriterViews};
 use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
@@ -92,7 +92,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
         let resolutions = self.new_resolutions(group, dispatch)?;
-        let folded = self.fold_ahead(group, dispatch);
+        let last_late = self.last_late(group, &command.stream)?;
+        let folded = self.fold_ahead(group, dispatch, last_late);
         self.views.check_upcasters().map_err(CommandHalt::NotYet)?;
         folded?;
         let mut completed = Cow::Borrowed(command);
@@ -111,7 +112,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         let start = group.savepoint();
         let epoch = self.log.as_mut().history().epoch();
-        let (bus, mut store) = self.bus_and_store(group, permission);
+        let (bus, store) = self.bus_and_store(group, permission);
+        let mut store = DecisionLog { last_late, ..store };
         let outcome = bus.dispatch(&mut store, epoch, now, &completed);
         let failure =
             store.failure.take().or(self.views.check_upcasters().err().map(CommandHalt::NotYet));
@@ -171,6 +173,21 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         command_mark::outcome_under_other_rules(&stream, command, store.module)
     }
 
+    /// Returns true if the log has a receipt for the key of a command or, in a region, events of that key.
+    pub(super) fn knows_key(
+        &mut self,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
+    ) -> bool {
+        let Command { command_type, stream, idempotency_key, .. } = &dispatch.command;
+        let Some(key) = idempotency_key else { return false };
+        let permission = WritePermission { dispatch, crosses_groups: false, is_withheld: false };
+        let (bus, store) = self.bus_and_store(group, permission);
+        let source = bus.decider(command_type).map(AnyDecider::source);
+        let has_events = |source| store.events_named(stream, source, key).is_none();
+        store.receipt(key).is_some() || store.region.is_some() && source.is_some_and(has_events)
+    }
+
     fn bus_and_store<'a>(
         &'a mut self,
         group: &'a mut CommitBatch,
@@ -186,12 +203,18 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             is_limited: patterns.is_some(),
             permission,
             region: clock.as_ref().map(RegionClock::region),
+            last_late: u64::MAX,
             module: rules.module_hash().unwrap_or_default(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
         (bus, store)
     }
+}
+
+/// Returns the id that an event of a stream gets in place of `id`, if the last attempt is taken.
+fn longer_id(id: &str, taken: &str, stream: &str) -> String {
+    format!("{id}~{}", &blake3::hash(format!("{taken}\n{stream}").as_bytes()).to_hex()[..16])
 }
 
 /// The log, and the group that will be appended to it.
@@ -292,6 +315,8 @@ struct DecisionLog<'a> {
     is_limited: bool,
     permission: WritePermission<'a>,
     region: Option<u8>,
+    /// The version of the command's stream from which it has the order of the log.
+    last_late: u64,
     /// The hash of the module in force, or empty.
     module: &'a str,
     streams: ReadStreams,
@@ -359,8 +384,7 @@ impl DecisionLog<'_> {
         // The other region may take the key of a limited sender for another stream meanwhile.
         let mut may_be_taken = self.is_limited && self.region.is_some() && free.id == event.id;
         while std::mem::take(&mut may_be_taken) || self.has(&free.source, &free.id) {
-            let ending = blake3::hash(format!("{}\n{}", free.id, event.subject).as_bytes());
-            free.to_mut().id = format!("{}~{}", event.id, &ending.to_hex()[..16]);
+            free.to_mut().id = longer_id(&event.id, &free.id, &event.subject);
         }
         free
     }
@@ -419,19 +443,22 @@ impl EventStore for DecisionLog<'_> {
     }
 
     fn stream_after(&self, stream: &str, version: u64) -> Option<Vec<Event<'_>>> {
-        self.has_fixed_order().then(|| self.events(stream, version))
+        (self.last_late <= version).then(|| self.events(stream, version))
     }
 
-    fn events_named(&self, _: &str, source: &str, key: &str) -> Option<Vec<Event<'_>>> {
-        let has_none = self.has_fixed_order() && !self.has(source, &format!("command/{key}/1"));
-        has_none.then(Vec::new)
+    fn events_named(&self, stream: &str, source: &str, key: &str) -> Option<Vec<Event<'_>>> {
+        let first = format!("command/{key}/1");
+        // In a region, the ids of a limited sender are longer from the start.
+        let has_longer =
+            self.region.is_some() && self.has(source, &longer_id(&first, &first, stream));
+        (!has_longer && !self.has(source, &first)).then(Vec::new)
     }
 
     /// The position only has to tell a state with events of the group from one that has none.
-    fn stream_mark(&self, stream: &str, _: u64) -> Option<StreamMark> {
+    fn stream_mark(&self, stream: &str, version: u64) -> Option<StreamMark> {
         let LogAndGroup { log, group, .. } = &*self.log_and_group.borrow();
         let position = group.stream(stream).last().map_or_else(|| log.head(), |(last, _)| last);
-        self.has_fixed_order().then(|| StreamMark { position, ..StreamMark::default() })
+        (self.last_late <= version).then(|| StreamMark { position, ..StreamMark::default() })
     }
 
     fn stream_seen_by(&self, event: &Event<'_>) -> Option<Vec<Event<'_>>> {
@@ -542,51 +569,5 @@ impl EventStore for DecisionLog<'_> {
             if self.is_limited { self.in_stream(&receipt.key) } else { receipt.key.to_string() };
         self.log_and_group.get_mut().group.remember(key, receipt_json);
         None
-    }
-}
-
-/// A receipt as the log stores it.
-#[derive(Serialize, Deserialize)]
-pub(super) struct StoredReceipt {
-    command: u64,
-    /// The positions of the events, and the version of the stream after them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    accepted: Option<(Vec<u64>, u64)>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    rejected: Option<String>,
-    /// The position and epoch of the last event in the stream.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    last: Option<(u64, u64)>,
-}
-
-impl StoredReceipt {
-    fn new(receipt: &Receipt) -> Self {
-        let (accepted, rejected) = match &receipt.outcome {
-            Outcome::Accepted { positions, version } => {
-                let positions = positions.iter().map(|position| position.get()).collect();
-                (Some((positions, *version)), None)
-            }
-            Outcome::Rejected(reason) => (None, Some(reason.clone())),
-        };
-        let last = receipt.last.map(|(position, epoch)| (position.get(), epoch.get()));
-        Self { command: receipt.command, accepted, rejected, last }
-    }
-
-    pub(super) fn read(key: &str, receipt_json: &str) -> Result<Receipt, LogError> {
-        let corrupt = |detail: String| LogError::Corrupt {
-            detail: format!("the answer to the command `{key}` cannot be read: {detail}"),
-        };
-        let stub: Self =
-            serde_json::from_str(receipt_json).map_err(|error| corrupt(error.to_string()))?;
-        let outcome = match (stub.accepted, stub.rejected) {
-            (Some((positions, version)), None) => {
-                let positions = positions.into_iter().map(Position::new).collect();
-                Outcome::Accepted { positions, version }
-            }
-            (None, Some(reason)) => Outcome::Rejected(reason),
-            _ => return Err(corrupt("it is neither accepted nor rejected".into())),
-        };
-        let last = stub.last.map(|(position, epoch)| (Position::new(position), Epoch::new(epoch)));
-        Ok(Receipt::new(key, stub.command, outcome, last))
     }
 }

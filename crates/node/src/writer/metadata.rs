@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use everview_core::Position;
 use everview_core::command::Outcome;
 
-use super::command::StoredReceipt;
 use super::commit_batch::CommitBatch;
+use super::receipt::StoredReceipt;
 use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
 use crate::log::{EventLog, LogError};

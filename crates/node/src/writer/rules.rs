@@ -136,14 +136,17 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         &mut self,
         group: &mut CommitBatch,
         dispatch: &DispatchRequest,
+        last_late: u64,
     ) -> Result<(), WriteError> {
         let Command { command_type, stream, .. } = &dispatch.command;
         let start = Instant::now();
         while let Some(folded) = self.rules.folded(command_type, stream)
+            // Pages have the order of the log.
+            && last_late <= folded.version
             // The bus reports a stream that cannot be read, unless it has a receipt.
             && group.version(stream, self.log.as_mut()).is_ok_and(|it| folded.version + FEW_EVENTS < it)
             // A repeated command needs no state.
-            && self.original_outcome(group, dispatch).is_none()
+            && !self.knows_key(group, dispatch)
         {
             if MAX_BATCH_TIME < start.elapsed() {
                 self.rules.end_batch();

@@ -103,6 +103,14 @@ fn start_with(
     folder: &Path,
     register: impl FnOnce(&mut CommandBus) + Send + 'static,
 ) -> TestWriter {
+    start_in(folder, None, register)
+}
+
+fn start_in(
+    folder: &Path,
+    region: Option<u8>,
+    register: impl FnOnce(&mut CommandBus) + Send + 'static,
+) -> TestWriter {
     let mut log = SqliteLog::open(folder).unwrap();
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
@@ -124,7 +132,7 @@ fn start_with(
     let setup = WriterSetup {
         recent: Arc::default(),
         metrics: Metrics::default(),
-        region: None,
+        region,
         views,
         definitions: Arc::default(),
         module: None,
