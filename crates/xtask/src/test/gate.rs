@@ -13,6 +13,10 @@ use crate::programs::Program;
 use crate::shell::{self, Observed};
 use crate::{dashboard, node, npm};
 
+/// The line after which Node.js describes the tests that have failed, and the number of lines that are repeated.
+const NODE_FAILURES: &str = "✖ failing tests:";
+const MAX_CAUSE_LINES: usize = 16;
+
 /// A run of the checks.
 #[derive(Debug, Default)]
 pub(super) struct Gate {
@@ -69,12 +73,21 @@ impl Gate {
             if let Runner::Nextest = runner { Observed::Errors } else { Observed::Output };
         let passed = self.count.passed;
         let mut kept = String::new();
+        // Steps run side by side, so the end of the whole output would not say why a test has failed.
+        let mut causes = Vec::new();
         let outcome = shell::run_observed(command, observed, |line| {
+            if line == NODE_FAILURES
+                || (1..MAX_CAUSE_LINES).contains(&causes.len()) && !line.is_empty()
+            {
+                causes.push(line.to_owned());
+            }
             self.count.note(runner, line);
             if self.is_beside { kept.extend([line, "\n"]) } else { println!("{line}") }
         });
         print!("{kept}");
-        outcome?;
+        outcome.map_err(
+            |error| if causes.is_empty() { error } else { Error::msg(causes.join("\n")) },
+        )?;
         ensure!(self.count.passed > passed, "`{}` ran no tests", shell::display(command));
         Ok(())
     }
