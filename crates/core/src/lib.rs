@@ -62,6 +62,8 @@ pub use limits::{DUPLICATE_WINDOW, Limits};
 #[doc(hidden)]
 pub use lineage::{FieldUse, Lineage, TextConversion, UseKind};
 pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
+#[doc(hidden)]
+pub use log::rows;
 pub use log::{
     AppendError, AtTime, Disorder, Gap, LineMatcher, Log, OutOfOrder, StoredBlock, StoredError,
     Stretch,

@@ -47,6 +47,7 @@ mod read;
 pub(crate) mod receipt;
 mod receipts;
 mod reorder;
+pub mod rows;
 mod segment;
 mod segment_list;
 mod shapes;

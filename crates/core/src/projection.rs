@@ -49,7 +49,7 @@ pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{BatchedProjection, PendingEvent};
 pub use declared::ClauseOutcome;
 pub(crate) use declared::{
-    DeclaredProjection, FlatData, QuarantinedEvent, ScratchBuffers, TracedCell,
+    DeclaredProjection, FlatData, QuarantinedEvent, ROW_PLAN, ScratchBuffers, TracedCell,
 };
 pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;

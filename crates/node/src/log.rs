@@ -488,5 +488,6 @@ pub fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> {
 
 /// Returns true for the streams and the source that only a node itself writes.
 pub(crate) fn is_reserved(name: &str) -> bool {
-    [AUDIT_STREAM, OWN_SOURCE].contains(&name) || name.starts_with(ERASED_STREAM)
+    [AUDIT_STREAM, OWN_SOURCE, everview_core::rows::ROW_STREAM].contains(&name)
+        || name.starts_with(ERASED_STREAM)
 }

@@ -64,7 +64,9 @@ use everview_core::{Engine, Position, Timestamp};
 use crate::wire::{Link, Mirror, MirrorError, Mirrored};
 use agreement::ViewAgreement;
 use backend::BackendState;
-pub use backend::{BackendCall, BackendInput, EventPage, PageError, PulledEvent, PushOutcome};
+pub use backend::{
+    BackendCall, BackendInput, BackendShape, EventPage, PageError, PulledEvent, PushOutcome,
+};
 use backoff::Timeouts;
 use command_queue::CommandQueue;
 use following::EventSubscription;
@@ -355,6 +357,7 @@ impl Client {
         problem
             .or_else(|| self.delay())
             .or_else(|| self.disagreement().or(self.closure()).or(old_source).map(Into::into))
+            .or_else(|| self.missing_state())
     }
 
     /// Returns true if the node has the latest changes of the database whose tables it reads, or none

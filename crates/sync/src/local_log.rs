@@ -16,6 +16,7 @@ mod batch;
 mod cache;
 mod input;
 mod record;
+mod undo;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -23,9 +24,9 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Format, Limits, Mapping, MappingError, Position, Reader};
 
 use batch::Batch;
-pub use batch::DraftError;
+pub use batch::{DraftError, UndoPart};
 pub use input::{Input, InputKind};
-use record::{Change, Record};
+use record::{Change, Record, Undoing};
 pub use record::{Damage, DamageCause};
 
 #[cfg(test)]
@@ -46,7 +47,11 @@ pub struct LocalLog {
     /// The steps in the engine.
     done: Vec<Step>,
     /// The records of the steps that can be redone. The next one is last.
-    undone: Vec<u32>,
+    undone: Vec<(u32, Undoing)>,
+    /// The number of the record that has sealed it, while it is sealed.
+    seal: Option<u32>,
+    /// The name that this tab has given the last record, if that is its own.
+    open_step: Option<String>,
     damage: Option<Damage>,
     /// The lowest position that an undo has reached since the cache was written.
     rewound_to: Option<Position>,
@@ -66,6 +71,7 @@ struct Step {
     /// The position before its events.
     after: Position,
     release: Option<u32>,
+    undoing: Undoing,
 }
 
 /// The release that has written an event.
@@ -94,6 +100,8 @@ impl LocalLog {
             last: 0,
             done: Vec::new(),
             undone: Vec::new(),
+            seal: None,
+            open_step: None,
             damage: None,
             // Until a cache is restored, none of it is valid.
             rewound_to: Some(Position::START),
@@ -116,14 +124,9 @@ impl LocalLog {
         self.damage
     }
 
-    /// Returns true if there is a step to undo.
-    pub const fn can_undo(&self) -> bool {
-        self.damage.is_none() && !self.done.is_empty()
-    }
-
-    /// Returns the number of the record whose step a redo brings back.
-    pub fn next_redo(&self) -> Option<u32> {
-        self.undone.last().copied().filter(|_| self.damage.is_none())
+    /// Returns the number of the record that has sealed it, while an account adopts it.
+    pub const fn seal(&self) -> Option<u32> {
+        self.seal
     }
 
     /// Applies a stored record, whose text is none if it cannot be decrypted. One that was applied already is ignored,
@@ -141,18 +144,20 @@ impl LocalLog {
             Err(cause) => return self.note_damage(number, cause),
         };
         self.batch.note_stored(&id);
-        let (events, is_redo) = match change {
+        self.open_step = self.batch.step_name(&id);
+        let (events, redone) = match change {
             Change::Undo { undoes } => return self.undo(engine, undoes),
-            Change::Step(events) => (events, false),
-            Change::Redo(events) => (events, true),
+            Change::Seal(is_sealed) => return self.seal = is_sealed.then_some(number),
+            Change::Step(events) => (events, self.undone.len()),
+            Change::Redo(events, steps) => (events, steps as usize),
         };
         let after = engine.head();
         engine.receive(&mut self.reader.clone(), events.lines.as_bytes());
         if engine.head().get() != after.get() + u64::from(events.count) {
             self.note_damage(number, DamageCause::UnreadableEvents);
         }
-        self.push(Step { record: number, after, release: events.release });
-        self.undone.truncate(if is_redo { self.undone.len().saturating_sub(1) } else { 0 });
+        self.push(Step { record: number, after, release: events.release, undoing: events.undoing });
+        self.undone.truncate(self.undone.len().saturating_sub(redone));
     }
 
     /// Notes that the storage lacks a record.
@@ -200,17 +205,6 @@ impl LocalLog {
         }
         // A file is history, which is judged as a whole.
         self.edition += u32::from(step.release == Some(IMPORTED));
-    }
-
-    fn undo(&mut self, engine: &mut Engine, record: u32) {
-        // This is exactly the last step, unless records are unreadable.
-        while let Some(step) = self.done.pop_if(|step| record <= step.record) {
-            engine.rewind(step.after);
-            self.rewound_to = Some(self.rewound_to.unwrap_or(step.after).min(step.after));
-            self.later_after = self.later_after.filter(|after| *after < step.after);
-            self.undone.push(step.record);
-        }
-        self.edition += 1;
     }
 
     fn note_damage(&mut self, record: u32, cause: DamageCause) {

@@ -76,9 +76,24 @@ function contextOf(asked, find, { exactJson, dataJson }) {
   };
 }
 
+function keepsFirstState({ initial, evolve }) {
+  // Each use of it throws.
+  const { proxy: event, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const isEmpty = (state) => state?.constructor === Object && Object.keys(state).length === 0;
+  try {
+    const [first, next] = [initial(), evolve(initial(), event)];
+    return Object(first) === first ? isEmpty(first) && isEmpty(next) : Object.is(first, next);
+  } catch {
+    return false;
+  }
+}
+
 /** The decider of a program, checked. */
 export class Decider {
   #states;
+  #fold;
+  #isStateless;
   /** For each type under which a command is sent: its plain type, its version and its function. */
   #commands = new Map();
   /** `check(type, data, version)` returns `{ value }` or `{ field, problem, issues }`. The package's `deciders.ts` makes it. */
@@ -103,6 +118,7 @@ export class Decider {
       throw new TypeError("expected `decide` to have a function for each type of command");
     }
     this.source = source;
+    this.#fold = { initial, evolve };
     this.#states = new (definition["~states"] ?? NoStates)(initial, evolve);
     for (const [type, run] of Object.entries(decide)) {
       for (const [at, sent] of (definition["~versions"]?.(type) ?? [type]).entries()) this.#commands.set(sent, { type, version: at + 1, run });
@@ -115,6 +131,11 @@ export class Decider {
 
   get types() {
     return [...this.#commands.keys()];
+  }
+
+  /** True if `evolve` reads no event and leaves the first state as it is. Such a decider needs no history. */
+  get isStateless() {
+    return (this.#isStateless ??= keepsFirstState(this.#fold));
   }
 
   /** Returns the version of the latest state that is cached for a stream, or 0. `markAt(version)` names its events. */
@@ -132,7 +153,7 @@ export class Decider {
    *   has them, or undefined if it cannot read the question.
    * - `markAt` and `confirmed`, the version of the last event that is not predicted, are only for cached states.
    *
-   * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem, issues }` for invalid data.
+   * Returns JSON: a list of `[type, data, stream?]`, a rejection as its reason or `{ rejected, details }`, or `{ field, problem, issues }` for invalid data.
    */
   decide(command, events, row, markAt, confirmed) {
     const asked = this.#json.parseExact(command);
@@ -151,7 +172,8 @@ export class Decider {
     }
     const decided = run(state, value, contextOf(asked, row, this.#json));
     if (isObject(decided) && typeof decided.rejected === "string") {
-      return JSON.stringify(decided.rejected.toWellFormed());
+      const reason = JSON.stringify(decided.rejected.toWellFormed());
+      return decided.details === undefined ? reason : `{"rejected":${reason},"details":${this.#json.dataJson(decided.details)}}`;
     }
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");

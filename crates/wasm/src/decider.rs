@@ -5,7 +5,9 @@ use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write as _};
 use std::rc::Rc;
 
-use everview_core::command::{AnyDecider, Context, DecisionAcross, MessageError, StreamDraft};
+use everview_core::command::{
+    AnyDecider, Context, DecisionAcross, MessageError, RejectionReason, StreamDraft,
+};
 use everview_core::json::{Json, quote};
 use everview_core::{DispatchError, Position};
 use js_sys::{Array, Object, Reflect};
@@ -69,7 +71,7 @@ export interface Decider<State = any> {
     /** For each type of command, a function that returns its events, or why it is rejected. */
     decide: Readonly<Record<
         string,
-        (state: State, data: any) => readonly { type: string; data?: unknown }[] | { rejected: string }
+        (state: State, data: any) => readonly { type: string; data?: unknown }[] | { rejected: string; details?: unknown }
     >>;
 }
 
@@ -109,6 +111,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter)]
     fn types(this: &Functions) -> Vec<String>;
+
+    #[wasm_bindgen(method, getter, js_name = isStateless)]
+    fn is_stateless(this: &Functions) -> bool;
 
     #[wasm_bindgen(method)]
     fn folded(this: &Functions, stream: &str, mark_at: &dyn Fn(f64) -> f64) -> f64;
@@ -249,6 +254,13 @@ impl AnyDecider for Decider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
+        let undecided =
+            |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
+        if context.lacks_earlier_events() && !self.functions.is_stateless() {
+            return Err(undecided(
+                "the log begins with a state, and lacks the events before it".into(),
+            ));
+        }
         // A kept state is named by its mark, so no change of the log has to be reported to it. NaN equals none.
         let mark_at = |version: f64| {
             let mark = context.mark(argument::count(version) as u64);
@@ -260,8 +272,6 @@ impl AnyDecider for Decider {
         let command = self.command(context, command_type, data);
         let find =
             |view: String, question: String| rows(context, &view, &question).unwrap_or_default();
-        let undecided =
-            |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
         let decided = self.functions.decide(&command, &events, &find, &mark_at, confirmed);
         let decided = decided
             .inspect_err(|error| self.environment.note_exception(command_type, error))
@@ -288,8 +298,8 @@ fn rows(context: &Context<'_>, view: &str, question: &str) -> Option<JsValue> {
 
 /// Reads the result of the JavaScript functions.
 fn read(decided: Json<'_>) -> Result<DecisionAcross, MessageError> {
-    if let Some(reason) = decided.as_str() {
-        return Ok(Err(reason.into_owned()));
+    if let Some(reason) = RejectionReason::from_script(decided) {
+        return Ok(Err(reason));
     }
     let text = |name: &str| Some(decided.get(name)?.as_str()?.into_owned());
     if let Some((field, problem)) = text("field").zip(text("problem")) {

@@ -348,6 +348,14 @@ impl Engine {
     }
 }
 
+/// Returns the first position whose rows an engine knows.
+///
+/// @internal
+#[wasm_bindgen(js_name = earliestPosition)]
+pub fn earliest_position(engine: &Engine) -> f64 {
+    number(engine.inner.log().earliest())
+}
+
 /// Returns the text of an engine's definitions, for `everview/devtools`.
 ///
 /// @internal
@@ -475,7 +483,7 @@ impl Engine {
         }
     }
 
-    fn follows(&self) -> bool {
+    pub(crate) fn follows(&self) -> bool {
         self.is_behind || self.inner.position() == self.inner.head()
     }
 

@@ -44,6 +44,8 @@ pub(crate) enum Code {
     StorageFailed,
     /// Stored events are damaged or foreign, or the log refuses one of them.
     StoredRefused,
+    /// An account adopts the local log.
+    LogAdopted,
     /// A file and a local log each have their own events in a stream.
     StreamsDiverged,
     /// There is no subscription with this number.
@@ -75,6 +77,7 @@ impl Code {
             Self::SnapshotRefused => "snapshot-refused",
             Self::StorageFailed => "storage-failed",
             Self::StoredRefused => "stored-refused",
+            Self::LogAdopted => "log-adopted",
             Self::StreamsDiverged => "streams-diverged",
             Self::SubscriptionUnknown => "subscription-unknown",
             Self::ViewFailed => "view-failed",

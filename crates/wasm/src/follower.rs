@@ -4,10 +4,11 @@ mod inputs;
 
 use std::mem::take;
 
+use everview_core::json::Json;
 use everview_core::{Digest, Position, Timestamp};
 use everview_sync::client::{
-    CachedTables, Client, ClientInput, ClientOutput, CommandStage, Identity, Predictions, Status,
-    Target,
+    BackendShape, CachedTables, Client, ClientInput, ClientOutput, CommandStage, Identity,
+    Predictions, Status, Target,
 };
 use everview_sync::definitions;
 use everview_sync::javascript::{FollowerOutput, FollowerState, FollowerStep, KeptEvents, moment};
@@ -24,6 +25,20 @@ use crate::values::out;
 
 /// The number of events that one step folds into new views.
 const BUILD_STEP_EVENTS: usize = 5_000;
+
+fn shape_of(json: Json<'_>) -> BackendShape {
+    let member = |name| json.get(name).unwrap_or(Json::NULL);
+    let text = |it: Json<'_>| it.as_str().unwrap_or_default().into();
+    BackendShape {
+        lacks_pull: member("hasPull").as_bool() == Some(false),
+        has_start: member("hasStart").as_bool() == Some(true),
+        tables: member("tables").elements().map(text).collect(),
+        functions: member("functions")
+            .members()
+            .map(|(view, code)| (view.into(), text(code)))
+            .collect(),
+    }
+}
 
 /// Decides what a connection does.
 ///
@@ -93,11 +108,12 @@ impl Follower {
         self.client = Client::new(target, Math::random().to_bits(), moment(now));
     }
 
-    /// Begins to follow a backend.
+    /// Begins to follow a backend. `shape` is the JSON of a `BackendShape`.
     #[wasm_bindgen(js_name = followBackend)]
-    pub fn follow_backend(&mut self, now: f64, name: &str, poll_ms: Option<f64>) {
+    pub fn follow_backend(&mut self, now: f64, name: &str, poll_ms: Option<f64>, shape: &str) {
         let poll_ms = poll_ms.map(|it| argument::count(it).try_into().unwrap_or(u32::MAX));
         self.client = Client::of_backend(name, poll_ms, Math::random().to_bits(), moment(now));
+        self.client.set_backend_shape(shape_of(Json::parse(shape).unwrap_or(Json::NULL)));
     }
 
     /// Lets a client that has just begun keep, and go on from a kept head and its events if there are some, maybe with
@@ -278,6 +294,13 @@ impl Follower {
         if !self.client.is_loading() {
             engine.end_load();
         }
+        // The position on display must not fold away.
+        if self.client.has_old_rows() && engine.follows() {
+            let folded = engine.receive(0, |engine| self.client.fold_old_rows(engine))?;
+            folded.map_err(with_code(Code::FollowFailed))?;
+            self.rewinds += 1;
+        }
+        self.changes += u32::from(self.client.check_states(&mut engine.inner));
         if self.is_building {
             engine.ask(|engine| engine.build_step(BUILD_STEP_EVENTS))?;
             self.is_building = engine.inner.building().is_some();

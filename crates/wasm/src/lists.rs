@@ -52,10 +52,10 @@ pub fn find_rows(
     aggregates: Option<String>,
 ) -> Result<JsValue, JsValue> {
     let selection = selection(query)?;
-    let base = engine.engine().log().base();
+    let base = engine.engine().log().earliest();
     if let Some(position) = position.map(place).filter(|position| *position < base) {
         return Err(Code::ArgumentInvalid.error(format_args!(
-            "expected a `position` from {base} on, where the snapshot is, found {position}"
+            "expected a `position` from {base} on, where the known past begins, found {position}"
         )));
     }
     let found = match (position, aggregates) {

@@ -6,12 +6,14 @@ use everview_core::json::quote;
 use everview_sync::client::CommandStage;
 use everview_sync::javascript::{self, Command, moment};
 use js_sys::Date;
+use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
 use crate::engine::Engine;
 use crate::error::Code;
+use crate::values::out;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
@@ -108,7 +110,7 @@ export interface Live extends Engine {
 }
 "#;
 
-/// Shows a command that the program sends itself. Returns the reason if its decider rejects it.
+/// Shows a command that the program sends itself. Returns the outcome if its decider rejects it.
 ///
 /// @internal
 #[wasm_bindgen(js_name = showPosted)]
@@ -116,13 +118,14 @@ pub fn show_posted(
     engine: &mut Engine,
     #[wasm_bindgen(unchecked_param_type = "Command")] command: &JsValue,
     expected: Option<String>,
-) -> Result<Option<String>, JsValue> {
+) -> Result<Option<Ts<javascript::Outcome>>, JsValue> {
     let command = argument::read(command, Command::from_json)?;
     let now = moment(Date::now());
     let reason = engine.predict(|predictions, ahead| {
         predictions.show(ahead, (command, expected), CommandStage::Posted, now)
     });
-    engine.check().map(|()| reason)
+    engine.check()?;
+    reason.map(|reason| out(&Outcome::Rejected(reason).into())).transpose()
 }
 
 /// Notes that a server has yet to name the user. Until then, deciders that ask for them predict nothing.

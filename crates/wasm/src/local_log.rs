@@ -4,7 +4,7 @@
 
 use everview_core::DispatchError;
 use everview_sync::javascript::{Command, Outcome, moment};
-use everview_sync::local_log::{self, Author, DraftError, LocalLog};
+use everview_sync::local_log::{self, Author, DraftError, LocalLog, UndoPart};
 use js_sys::{Array, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -53,13 +53,18 @@ impl LocalSteps {
         self.log.damage().map(|damage| damage.to_string())
     }
 
-    #[wasm_bindgen(getter, js_name = canUndo)]
-    pub fn can_undo(&self) -> bool {
-        self.log.can_undo()
+    #[wasm_bindgen(getter)]
+    pub fn seal(&self) -> Option<u32> {
+        self.log.seal()
+    }
+
+    #[wasm_bindgen(js_name = canUndo)]
+    pub fn can_undo(&self, engine: &Engine) -> bool {
+        self.log.can_undo(engine.inner.log())
     }
 
     #[wasm_bindgen(getter, js_name = nextRedo)]
-    pub fn next_redo(&self) -> Option<u32> {
+    pub fn next_redo(&self) -> Vec<u32> {
         self.log.next_redo()
     }
 
@@ -120,6 +125,15 @@ impl LocalSteps {
         engine.ask(|engine| self.log.end_batch(engine))
     }
 
+    #[wasm_bindgen(js_name = setUndoPart)]
+    pub fn set_undo_part(&mut self, is_undone: bool, name: Option<String>) {
+        self.log.set_undo_part(if is_undone {
+            name.map_or_default(UndoPart::Named)
+        } else {
+            UndoPart::Never
+        });
+    }
+
     #[wasm_bindgen(js_name = draftCommand, unchecked_return_type = "[string | undefined, Outcome]")]
     pub fn draft_command(
         &mut self,
@@ -152,13 +166,18 @@ impl LocalSteps {
     }
 
     #[wasm_bindgen(js_name = draftUndo)]
-    pub fn draft_undo(&mut self) -> Option<String> {
-        self.log.draft_undo()
+    pub fn draft_undo(&mut self, engine: &Engine) -> Result<Option<String>, JsValue> {
+        self.log.draft_undo(&engine.inner).map_err(refused)
     }
 
     #[wasm_bindgen(js_name = draftRedo)]
-    pub fn draft_redo(&mut self, step: Option<String>) -> Result<Option<String>, JsValue> {
-        self.log.draft_redo(step.as_deref()).map_err(refused)
+    pub fn draft_redo(&mut self, steps: Vec<String>) -> Result<Option<String>, JsValue> {
+        self.log.draft_redo(&steps.iter().map(String::as_str).collect::<Vec<_>>()).map_err(refused)
+    }
+
+    #[wasm_bindgen(js_name = draftSeal)]
+    pub fn draft_seal(&mut self, is_sealed: bool) -> Option<String> {
+        self.log.draft_seal(is_sealed)
     }
 
     #[wasm_bindgen(js_name = cacheHead)]
@@ -187,6 +206,7 @@ fn refused(error: DraftError) -> JsValue {
         DraftError::Dispatch(_) => Code::CommandUndecided,
         DraftError::Unstorable { .. } => Code::ArgumentInvalid,
         DraftError::Diverged { .. } => Code::StreamsDiverged,
+        DraftError::Sealed => Code::LogAdopted,
         DraftError::Damaged(_) => Code::StorageFailed,
     };
     let thrown = code.error(&error);

@@ -16,6 +16,18 @@ const MOST_DECIMALS = 18;
 /** The length at which the message of an exception is cut. */
 const LONGEST_MESSAGE = 1000;
 
+/** The beginning of the type of an event that brings a row. */
+const ROW_TYPE = "everview.rows.";
+
+/** Folds such an event. `core/src/log/rows.rs` describes its data. */
+function putRow({ key, row, set, mayInsert }, rows, columns) {
+  if (!row && !set) return rows.delete(key);
+  const before = set && rows.get(key);
+  if (set && !before && !mayInsert) return;
+  const fields = { ...before, ...(row ?? set) };
+  rows.set(key, Object.fromEntries(columns.map((column) => [column, fields[column]])));
+}
+
 /** Only numbers, booleans and texts that begin like a number have other spellings. */
 const MAY_HAVE_SPELLINGS = /[[,](?:"?[-\d]|[tf])/;
 
@@ -331,7 +343,8 @@ export class Projector {
       try {
         rows.begin();
         const handler = this.#handlers.get(event.type) ?? this.#every;
-        if (typeof handler(event, view)?.then === "function") {
+        if (event.type.startsWith(ROW_TYPE)) putRow(event.data, view, this.columns);
+        else if (typeof handler(event, view)?.then === "function") {
           throw new TypeError("a handler must not be asynchronous");
         }
         answers.push(rows.keep());

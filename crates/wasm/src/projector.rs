@@ -127,6 +127,10 @@ impl BatchProjector for Projector {
         self.handlers.reads(event_type)
     }
 
+    fn takes_rows(&self) -> bool {
+        true
+    }
+
     fn ignores_other_versions(&self) -> bool {
         true
     }

@@ -1,5 +1,5 @@
-import { useConnection, useLive, useTimeline } from "everview/react";
-import { useState, useSyncExternalStore } from "react";
+import { useConnection, useLive, usePending, useRejected, useTimeline } from "everview/react";
+import { useState } from "react";
 import { type decide, type Order, PRICES } from "../order.ts";
 import { db } from "./db.ts";
 
@@ -63,8 +63,8 @@ function OrderCard({ order, send }: { order: Order & { id: string }; send: Send 
 /** Shows the connection, the command that waits for it, and those of earlier visits that the backend has rejected. */
 function SyncStatus() {
   const { status, problem, pending } = useConnection(db);
-  const rejected = useSyncExternalStore(db.subscribe, () => db.rejected);
-  const waiting = useSyncExternalStore(db.subscribe, () => db.pending.at(0)?.key);
+  const rejected = useRejected(db);
+  const waiting = usePending(db).at(0)?.key;
   return (
     <>
       <p role="status">

@@ -94,6 +94,12 @@ impl<'a> Context<'a> {
         Ok(events)
     }
 
+    /// Returns true if the stream may have had earlier events, for which a state stands in the log.
+    #[doc(hidden)]
+    pub fn lacks_earlier_events(&self) -> bool {
+        self.log.is_some_and(super::EventStore::lacks_earlier_events)
+    }
+
     /// Returns the mark of the stream at a version. A state that was cached there holds while the mark is the same.
     #[doc(hidden)]
     pub fn mark(&self, version: u64) -> Option<StreamMark> {

@@ -69,8 +69,17 @@ impl<'a> RejectionReason<'a> {
         join_texts(&message, &typed)
     }
 
+    /// Reads the rejection of a rule in JavaScript, a text or `{ rejected, details }`, as the text that rules handle.
+    #[doc(hidden)]
+    pub fn from_script(result: Json<'_>) -> Option<String> {
+        let message = result.get("rejected").unwrap_or(result).as_str()?;
+        let typed =
+            result.get("details").map(|it| format!(r#"{{"type":"details","data":{}}}"#, it.text()));
+        let typed = typed.as_deref().and_then(|typed| Json::parse(typed).ok());
+        Some(RejectionReason { message: &message, typed }.seal())
+    }
+
     /// Returns the reason as the text that rules handle.
-    #[cfg(feature = "serde")]
     pub(crate) fn seal(self) -> String {
         let members = self.typed.and_then(|typed| typed.text().strip_prefix('{'));
         members.map_or_else(

@@ -44,6 +44,12 @@ pub trait EventStore {
         None
     }
 
+    /// Returns true if a stream may have had events before those that the log has, however few it has.
+    #[doc(hidden)]
+    fn lacks_earlier_events(&self) -> bool {
+        false
+    }
+
     /// Returns true if no event ever gets another position or version.
     #[doc(hidden)]
     fn has_fixed_order(&self) -> bool {
@@ -339,6 +345,10 @@ impl<'a> UserStore<'a> {
 }
 
 impl EventStore for UserStore<'_> {
+    fn lacks_earlier_events(&self) -> bool {
+        self.log().lacks_earlier_events()
+    }
+
     fn takes_several_streams(&self) -> bool {
         true
     }

@@ -29,6 +29,7 @@ mod later_events;
 mod over_budget;
 pub(super) mod quarantine;
 pub(super) mod retention;
+mod row_events;
 pub(super) mod trial;
 
 use alloc::vec::Vec;
@@ -38,9 +39,10 @@ use super::{FoldStrategy, Timeline, ViewSet, ViewState};
 use crate::collections::sort;
 use crate::dataflow::DataflowOutput;
 use crate::log::EventBlock;
+use crate::log::rows::{ROW_STREAM, START_TYPE, view_of_type};
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, BatchedProjection, EventScope, FlatData, KindOf,
-    PendingEvent, ProjectorInput,
+    PendingEvent, ProjectorInput, ROW_PLAN,
 };
 use crate::table::{ChangeRecorder, EventTimeClock};
 use crate::value::cell::Dictionary;
@@ -289,6 +291,9 @@ impl ViewSet {
         let pending = |seen: &BatchEvent| {
             let type_index = kinds.clauses(seen.kind, index)?;
             let event = log.get(seen.position)?;
+            if view_of_type(event.event_type).is_some() && event.subject != ROW_STREAM {
+                return None;
+            }
             let converted = upcasters.upcast(&event).ok().flatten();
             let number = timeline.event(seen.position);
             Some(PendingEvent { event, converted, type_index, stream: seen.stream, number })
@@ -370,8 +375,14 @@ impl ViewState {
     /// Returns the number of the clauses with which the view folds events of this type, if it reads
     /// them.
     pub(super) fn clauses(&self, event_type: &str) -> Option<usize> {
+        let rows_of = view_of_type(event_type);
+        let is_own = rows_of == Some(&self.name);
         match &self.fold {
             _ if self.is_elsewhere => None,
+            FoldStrategy::Declared(_) if is_own => Some(ROW_PLAN),
+            FoldStrategy::Batched(projector) if rows_of.is_some() || event_type == START_TYPE => {
+                (is_own && projector.takes_rows()).then_some(0)
+            }
             FoldStrategy::Declared(declared) => declared.clauses(event_type),
             FoldStrategy::Projector(projector) => projector.type_index(event_type),
             FoldStrategy::Batched(projector) => {

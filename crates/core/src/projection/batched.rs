@@ -49,6 +49,12 @@ pub trait BatchProjector: fmt::Debug {
         false
     }
 
+    /// Returns true if it also gets the [row events](crate::rows) that name its view.
+    #[doc(hidden)]
+    fn takes_rows(&self) -> bool {
+        false
+    }
+
     /// Folds events in their order, and returns the changes of each.
     ///
     /// `row` returns a row with all columns, as it was before the first of these events. When an

@@ -16,6 +16,7 @@ mod outline;
 mod pending;
 mod plan;
 mod quarantine_effects;
+mod rows;
 mod spellings;
 mod trace;
 
@@ -34,6 +35,7 @@ use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, CompiledExpr, RowEffect};
 pub(crate) use quarantine_effects::QuarantinedEvent;
+pub(crate) use rows::ROW_PLAN;
 pub use trace::ClauseOutcome;
 pub(crate) use trace::TracedCell;
 
@@ -68,6 +70,8 @@ pub(crate) struct DeclaredProjection {
 
 #[derive(Debug, Clone)]
 struct KeyPart {
+    /// The field that it reads, or `key` with its number.
+    name: String,
     value: CompiledExpr,
     column_type: Option<ColumnType>,
     /// The column that shows this part. There is none if the view itself changes that column.
@@ -123,6 +127,9 @@ impl DeclaredProjection {
         scratch: &mut ScratchBuffers,
         recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
+        if plan == ROW_PLAN {
+            return self.fold_row_event(event, recorder);
+        }
         let decided = self.decide(plan, event, scratch, recorder.table);
         if let Err(error) = &decided {
             if !error.is_number() && !event.log.is_erased(event.event.position) {

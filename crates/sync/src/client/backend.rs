@@ -9,9 +9,12 @@
 //!                                                     └─► confirmed commands
 //! ```
 //!
+//! A backend may also have rows: those of a state from which its events go on, and tables that are listed in each
+//! catch-up. [`lists`] reads them, and [`row_index`] turns them into [row events](everview_core::rows).
+//!
 //! # Invariants
 //!
-//! - **Events arrive only through `pull`.** `listen` merely requests a catch-up.
+//! - **Events and rows arrive only in a catch-up.** `listen` merely requests one.
 //! - **A catch-up applies in one step**, in which it also confirms commands. So no reader sees a
 //!   prediction beside its events, or neither. Only a load from the start shows page by page.
 //! - **Rows do not wait for a catch-up that may never end**, since a backend can grow as fast as it is
@@ -19,14 +22,17 @@
 //! - **A command is confirmed by a catch-up that began after its push was accepted**, or by an event
 //!   with its key if a live client had none at the push. No cursors are compared, and no timer decides.
 //! - **Pushes and catch-ups take turns**, for backends whose events have no keys.
-//! - **Each pull overlaps by one event.** If that event does not come back, the backend has lost it,
-//!   and the log is loaded anew.
+//! - **Each pull overlaps by one event**, unless pages have cursors of their own. If that event does not
+//!   come back, the backend has lost it, and the log is loaded anew.
 //! - **A faulty page changes nothing.** It is reported as a problem, and asked for again.
 
 mod catch_up;
 mod integers;
+mod lists;
 mod page;
 mod page_format;
+mod row_index;
+mod state;
 mod tail;
 
 use alloc::collections::VecDeque;
@@ -40,8 +46,11 @@ use super::command_queue::is_command;
 use super::pending_request::{RESPONSE_TIMEOUT_MS, RequestFailure, RequestPurpose};
 use super::{Client, ClientInput, FeedPace, Phase, Status, Target};
 use catch_up::CatchUp;
+pub use lists::BackendShape;
 pub use page::{EventPage, PageError, PulledEvent};
 pub(super) use page_format::MappedField;
+use row_index::RowIndex;
+pub(super) use row_index::{key_from, key_in};
 pub(super) use tail::LogTail;
 
 /// The default time between two catch-ups that nothing has requested, in milliseconds.
@@ -74,6 +83,22 @@ pub enum BackendCall {
         /// The cursor of the event before them; none for the start of the log.
         after: Option<String>,
     },
+    /// Get the state from which the events go on, for [`BackendInput::Listed`].
+    #[doc(hidden)]
+    Start {
+        /// The number of the request.
+        request: u64,
+    },
+    /// Get the rows of a table, for [`BackendInput::Listed`].
+    #[doc(hidden)]
+    List {
+        /// The number of the request.
+        request: u64,
+        /// The view that has its rows.
+        table: String,
+        /// The cursor of its last response, if that had one.
+        after: Option<String>,
+    },
     /// Send a command, for [`BackendInput::Pushed`]. Its timeout begins with [`ClientInput::Sent`].
     Push {
         /// The number of the request.
@@ -96,6 +121,8 @@ impl BackendCall {
     /// Returns the number of its request.
     pub const fn request(&self) -> u64 {
         let (Self::Pull { request, .. }
+        | Self::Start { request }
+        | Self::List { request, .. }
         | Self::Push { request, .. }
         | Self::Listen { request, .. }) = self;
         *request
@@ -112,6 +139,14 @@ pub enum BackendInput {
         request: u64,
         /// The page, or the reason why the result is none.
         page: Result<EventPage, PageError>,
+    },
+    /// `start` or the function of a table has returned.
+    #[doc(hidden)]
+    Listed {
+        /// The number of the request.
+        request: u64,
+        /// Its result, which should be JSON.
+        bytes: Vec<u8>,
     },
     /// A push has returned.
     Pushed {
@@ -139,6 +174,16 @@ pub enum PushOutcome {
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct BackendState {
     is_followed: bool,
+    shape: BackendShape,
+    /// The [origin](BackendShape::origin) that its log needs.
+    origin: String,
+    /// True until a catch-up that begins the log anew is applied.
+    must_begin_anew: bool,
+    rows: RowIndex,
+    /// The views that lack their state, each with the digest of its definition.
+    missing: Vec<(String, String)>,
+    /// A view whose rows `start` has returned, and a column that none of them had.
+    lacking_column: Option<(String, String)>,
     /// The end of the events that the engine has.
     pub(super) tail: LogTail,
     catch_up: Option<CatchUp>,
@@ -251,6 +296,11 @@ impl Client {
                     self.receive_page(page);
                 }
             }
+            BackendInput::Listed { request, bytes } => {
+                if self.take_request(request) == Some(RequestPurpose::Pull) {
+                    self.receive_rows(request, &bytes);
+                }
+            }
             BackendInput::Pushed { request, outcome } => {
                 if let Some(RequestPurpose::Command(ticket)) = self.take_request(request) {
                     self.receive_push(ticket, outcome);
@@ -311,6 +361,7 @@ impl Client {
         if !self.has_request(&is_pull)
             && (self.backend.is_requested || self.is_due(self.backend.poll_at))
             && self.is_due(self.backend.pulls.due)
+            && !self.pushes_before_state()
             && self.has_turn(&is_command)
         {
             self.begin_turn(false);
@@ -320,6 +371,7 @@ impl Client {
 
     fn push_in_turn(&mut self) {
         if !self.has_request(&is_command)
+            && !self.is_reading_state()
             && self.has_turn(&is_pull)
             && let Some((ticket, command)) = self.due_command()
         {
@@ -359,7 +411,7 @@ impl Client {
         let message = |call| format!("`{call}` of `{}` has failed: {reason}", self.name_of(0));
         match purpose {
             RequestPurpose::Pull => {
-                let message = message("pull");
+                let message = message(self.awaited_call());
                 self.backend.empty_since = None;
                 self.retry_pull(message);
             }

@@ -5,6 +5,7 @@
 //! harmless. An accepted command stays queued until its events have arrived, and is sent again if a
 //! failover may have lost them.
 
+mod adoption;
 mod batch;
 mod push;
 
@@ -75,6 +76,8 @@ struct QueuedCommand {
     precedes_catch_up: bool,
     /// The last position when a live client first pushed it. Earlier events with its key may be another command's.
     pushed_after: Option<Position>,
+    /// The id of an event that the log must have before a backend gets it.
+    awaited_event: Option<String>,
 }
 
 impl CommandQueue {
@@ -121,6 +124,7 @@ impl Client {
         let since = self.now;
         let user = self.identity.name.clone();
         self.queue.all.push_back(QueuedCommand {
+            awaited_event: command.as_ref().and_then(adoption::awaited_event),
             ticket,
             command,
             user,

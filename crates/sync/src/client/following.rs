@@ -55,7 +55,7 @@ impl Client {
         })
     }
 
-    fn new_link(&mut self) -> Link {
+    pub(super) fn new_link(&mut self) -> Link {
         let seed = self.timeouts.rng.next_u64();
         let now = Timestamp::from_millis(self.now);
         let mut link = Link::new(self.nodes.clone(), seed, now);

@@ -6,6 +6,7 @@
 //! slice may never get the rest of them.
 
 mod by_content;
+mod rows;
 
 use alloc::borrow::Cow;
 use alloc::collections::VecDeque;
@@ -15,8 +16,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use everview_core::command::{
-    AnyDecider, Context, DecisionAcross, Draft, Outbox, Pending, RejectionReason, StreamDraft,
-    is_event_of,
+    AnyDecider, Context, DecisionAcross, Draft, Outbox, Pending, StreamDraft, is_event_of,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{
@@ -126,8 +126,8 @@ impl Predictions {
     }
 
     /// Shows a command with an idempotency key: the `expected` events, a JSON list of objects with
-    /// `type`, `data` and maybe `stream`, or else those of its decider. Returns the reason if that
-    /// rejects it.
+    /// `type`, `data` and maybe `stream`, or with `table`, `set` and maybe `key`. Without them, it
+    /// shows those of its decider, and returns the reason if that rejects it.
     pub fn show(
         &mut self,
         ahead: &mut Ahead<'_>,
@@ -149,14 +149,14 @@ impl Predictions {
             }
         }
         if let Some(events) = expected {
-            command = Self::expecting(ahead.bus, command, events);
+            command = Self::expecting(ahead.engine, ahead.bus, command, events);
         }
         // `settle` needs it for a command of which only some events have arrived.
         EchoDecider::add_to(ahead.bus);
         ahead.outbox.hide_refused();
         // Without a decider for it, a command shows only once the server has decided it.
         let rejection = match ahead.predict(&command, stage, now).ok()? {
-            Outcome::Rejected(reason) => Some(RejectionReason::split(&reason).message.into()),
+            Outcome::Rejected(reason) => Some(reason),
             Outcome::Accepted { .. } => None,
         };
         if rejection.is_some() && stage != CommandStage::Queued {
@@ -194,8 +194,14 @@ impl Predictions {
 
     /// Returns a command that a bus decides to cause these events, a JSON list as for [`Predictions::show`].
     #[doc(hidden)]
-    pub fn expecting(bus: &mut CommandBus, command: Command, events: String) -> Command {
+    pub fn expecting(
+        engine: &Engine,
+        bus: &mut CommandBus,
+        command: Command,
+        events: String,
+    ) -> Command {
         EchoDecider::add_to(bus);
+        let events = rows::with_row_events(engine, &command.stream, &events).unwrap_or(events);
         Command { command_type: EXPECTED.into(), data: events, ..command }
     }
 

@@ -41,10 +41,11 @@ pub struct CachedTables<'a> {
 
 impl Client {
     /// Returns the rows of the table views after the first events, which must be all but 1 to 4,096 of them. The
-    /// engine must show no predictions. Returns none if it has projectors or is in the past, and for two regions.
+    /// engine must show no predictions. Returns none if it has projectors or is in the past, for two regions,
+    /// and for a log that begins with a state, whose rows each catch-up reads.
     #[doc(hidden)]
     pub fn kept_tables(&self, engine: &mut Engine, count: u64) -> Option<Vec<u8>> {
-        let mirror = self.mirror.as_ref()?;
+        let mirror = self.mirror.as_ref().filter(|_| self.backend.tail.origin.is_empty())?;
         let PastSummary { last, sum } = mirror.link().summarise_first(count)?;
         let dump = mirror.dump_tables(engine, Position::new(count))?;
         Some([format!("{} {sum}\n", last.get()).as_bytes(), &dump].concat())

@@ -44,6 +44,10 @@ pub enum Outcome {
     Rejected {
         /// The reason.
         reason: String,
+        /// The data that the rule has given with it, as JSON.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[tsify(optional)]
+        details: Option<String>,
     },
     /// The command could not be decided.
     Undecided {
@@ -105,7 +109,9 @@ impl From<core::Outcome> for Outcome {
                 version,
             },
             core::Outcome::Rejected(reason) => {
-                Self::Rejected { reason: RejectionReason::split(&reason).message.into() }
+                let RejectionReason { message, typed, .. } = RejectionReason::split(&reason);
+                let details = typed.and_then(|typed| typed.get("data")).map(|it| it.text().into());
+                Self::Rejected { reason: message.into(), details }
             }
         }
     }

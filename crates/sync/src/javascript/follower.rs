@@ -39,6 +39,22 @@ pub enum FollowerOutput {
     Pull(BackendRead),
     /// Call the backend's `listen`.
     Listen(BackendRead),
+    /// Call the backend's `start`.
+    Start {
+        /// The number of the call.
+        request: u64,
+    },
+    /// Call the function of a table.
+    List {
+        /// The number of the call.
+        request: u64,
+        /// The table.
+        table: String,
+        /// The cursor of its last response, as JSON.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[tsify(optional)]
+        after: Option<String>,
+    },
     /// Call the backend's `push`.
     Push {
         /// The number of the call.
@@ -312,6 +328,8 @@ impl From<BackendCall> for FollowerOutput {
         match call {
             BackendCall::Pull { request, after } => Self::Pull(BackendRead { request, after }),
             BackendCall::Listen { request, after } => Self::Listen(BackendRead { request, after }),
+            BackendCall::Start { request } => Self::Start { request },
+            BackendCall::List { request, table, after } => Self::List { request, table, after },
             BackendCall::Push { request, ticket, .. } => Self::Push { request, ticket },
         }
     }

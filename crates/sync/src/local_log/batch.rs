@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::command::Outbox;
 use everview_core::{Command, CommandBus, DispatchError, Engine, Outcome, Position, Timestamp};
 
-use super::record::{Change, Record, StepEvents};
+use super::record::{Change, Record, StepEvents, Undoing};
 use super::{Damage, DamageCause, IMPORTED, Input, LocalLog, event_lines};
 use crate::client::Predictions;
 
@@ -26,9 +26,31 @@ pub(super) struct Batch {
     playhead: Position,
     drafted: u32,
     stored: u32,
+    /// The part in undo that the next step gets.
+    next_part: UndoPart,
+    /// The name of the step of each draft.
+    step_names: Vec<Option<String>>,
+}
+
+/// The part that a write has in undo.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum UndoPart {
+    /// It is a step of its own.
+    #[default]
+    Step,
+    /// It joins the last step, if this tab has just written that with the same name.
+    Named(String),
+    /// It is never undone.
+    Never,
 }
 
 impl Batch {
+    /// Returns the name of a record's step, if it is a draft of this batch.
+    pub(super) fn step_name(&self, id: &str) -> Option<String> {
+        let at: usize = id.strip_prefix(&self.id_prefix)?.parse().ok()?;
+        self.step_names.get(at)?.clone()
+    }
+
     pub(super) fn note_stored(&mut self, id: &str) {
         self.stored += u32::from(self.stored < self.drafted && id.starts_with(&self.id_prefix));
     }
@@ -57,6 +79,9 @@ pub enum DraftError {
         /// The streams in which they have.
         streams: Vec<String>,
     },
+    /// An account adopts the log.
+    #[error("this log takes no more writes, since its events move to an account: sign in to go on")]
+    Sealed,
     /// A record cannot be read.
     #[error(transparent)]
     Damaged(#[from] Damage),
@@ -101,6 +126,11 @@ impl LocalLog {
         self.batch.stored
     }
 
+    /// Sets the part in undo that the next command or input of this batch has.
+    pub fn set_undo_part(&mut self, part: UndoPart) {
+        self.batch.next_part = part;
+    }
+
     /// Decides a command, and returns its record if it has new events. Without a decider, these are the `expected`
     /// ones, a JSON list as for [`Predictions::show`]. They must not break a table view or one of the `critical` views.
     ///
@@ -115,11 +145,12 @@ impl LocalLog {
         now: Timestamp,
         critical: &[&str],
     ) -> Result<(Option<String>, Outcome), DraftError> {
+        self.require_unsealed()?;
         let after = engine.head();
         engine.seek(after);
         let mut outcome = Outbox::new(engine).dispatch(engine, bus, now, &command);
         if let (Err(DispatchError::NoDecider { .. }), Some(events)) = (&outcome, expected) {
-            let command = Predictions::expecting(bus, command, events);
+            let command = Predictions::expecting(engine, bus, command, events);
             outcome = Outbox::new(engine).dispatch(engine, bus, now, &command);
         }
         let outcome = outcome?;
@@ -142,6 +173,7 @@ impl LocalLog {
         engine: &mut Engine,
         input: &Input,
     ) -> Result<Option<String>, DraftError> {
+        self.require_unsealed()?;
         let after = engine.head();
         input.replay(engine);
         let streams = input.diverged_streams(engine.log(), after);
@@ -153,25 +185,47 @@ impl LocalLog {
     }
 
     /// Returns the record that undoes the last step, if there is one. It must be alone in its batch.
-    pub fn draft_undo(&mut self) -> Option<String> {
-        let undoes = self.done.last()?.record;
-        Some(self.draft(Change::Undo { undoes }))
-    }
-
-    /// Returns the record that brings back the step of [`LocalLog::next_redo`], given the text of that. It must be alone
-    /// in its batch.
     ///
     /// # Errors
     ///
-    /// Returns [`DraftError::Damaged`] if the text is no such step. The log is damaged from then on.
-    pub fn draft_redo(&mut self, text: Option<&str>) -> Result<Option<String>, DraftError> {
-        let Some(record) = self.next_redo() else { return Ok(None) };
-        if let Ok(Record { change: Change::Step(events) | Change::Redo(events), .. }) =
-            Record::parse(text)
-        {
-            return Ok(Some(self.draft(Change::Redo(events))));
+    /// Returns [`DraftError::Sealed`].
+    pub fn draft_undo(&mut self, engine: &Engine) -> Result<Option<String>, DraftError> {
+        self.require_unsealed()?;
+        Ok(self.next_undo(engine.log()).map(|undoes| self.draft(Change::Undo { undoes }, None)))
+    }
+
+    /// Returns the record that brings back the steps of [`LocalLog::next_redo`], given the texts of these. It must be
+    /// alone in its batch.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DraftError::Sealed`], and [`DraftError::Damaged`] if a text is no such step. The log is damaged from
+    /// then on.
+    pub fn draft_redo(&mut self, texts: &[&str]) -> Result<Option<String>, DraftError> {
+        self.require_unsealed()?;
+        let (mut lines, mut count, mut release, mut steps) = (String::new(), 0, None, 0);
+        for (at, record) in self.next_redo().into_iter().enumerate() {
+            let Ok(Record { change: Change::Step(events) | Change::Redo(events, _), .. }) =
+                Record::parse(texts.get(at).copied())
+            else {
+                return Err(
+                    (*self.damage.insert(Damage { record, cause: DamageCause::Damaged })).into()
+                );
+            };
+            lines += events.lines;
+            count += events.count;
+            // If one of them is a file, any release may have written the whole.
+            release = if at == 0 { events.release } else { release.min(events.release) };
+            steps += 1;
         }
-        Err((*self.damage.insert(Damage { record, cause: DamageCause::Damaged })).into())
+        let events = StepEvents { lines: &lines, count, release, undoing: Undoing::Alone };
+        Ok((0 < steps).then(|| self.draft(Change::Redo(events, steps), None)))
+    }
+
+    /// Returns the record that ends all writes or lets them go on, unless that is so already. It must be alone in its
+    /// batch.
+    pub fn draft_seal(&mut self, is_sealed: bool) -> Option<String> {
+        (is_sealed != self.seal.is_some()).then(|| self.draft(Change::Seal(is_sealed), None))
     }
 
     fn draft_step(
@@ -197,10 +251,26 @@ impl LocalLog {
             let reason = refusals.first().map(|refused| refused.reason.to_string());
             return Err(DraftError::Unstorable { reason: reason.unwrap_or_default() });
         }
-        Ok(Some(self.draft(Change::Step(StepEvents { lines: &lines, count, release }))))
+        let last_name = self.batch.step_names.last().unwrap_or(&self.open_step);
+        let (undoing, name) = match core::mem::take(&mut self.batch.next_part) {
+            UndoPart::Named(name) if last_name.as_ref() == Some(&name) => {
+                (Undoing::Joined, Some(name))
+            }
+            UndoPart::Named(name) => (Undoing::Alone, Some(name)),
+            UndoPart::Step => (Undoing::Alone, None),
+            UndoPart::Never => (Undoing::Never, None),
+        };
+        Ok(Some(
+            self.draft(Change::Step(StepEvents { lines: &lines, count, release, undoing }), name),
+        ))
     }
 
-    fn draft(&mut self, change: Change<'_>) -> String {
+    const fn require_unsealed(&self) -> Result<(), DraftError> {
+        if self.seal.is_some() { Err(DraftError::Sealed) } else { Ok(()) }
+    }
+
+    fn draft(&mut self, change: Change<'_>, step_name: Option<String>) -> String {
+        self.batch.step_names.push(step_name);
         let id = format!("{}{}", self.batch.id_prefix, self.batch.drafted).into();
         self.batch.drafted += 1;
         Record { id, change }.to_text()

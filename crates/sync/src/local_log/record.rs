@@ -1,6 +1,7 @@
 //! A record: a line of JSON, followed by its events as NDJSON. `docs/internals/formats.md` describes it.
 
 use alloc::borrow::Cow;
+use alloc::format;
 use alloc::string::String;
 use core::fmt::Write as _;
 
@@ -8,6 +9,9 @@ use everview_core::json::{Json, quote};
 
 /// The version of the records, and of the head of their cache.
 pub(super) const FORMAT: u32 = 1;
+
+/// The version of those that a reader of the first would misread: seals, steps outside undo, and the redo of several.
+pub(super) const LATER_FORMAT: u32 = 2;
 
 #[derive(Debug)]
 pub(super) struct Record<'a> {
@@ -23,7 +27,38 @@ pub(super) enum Change<'a> {
     Undo {
         undoes: u32,
     },
-    Redo(StepEvents<'a>),
+    /// Brings back the events of so many undone records.
+    Redo(StepEvents<'a>, u32),
+    /// Ends all writes while an account adopts the log, or with false lets them go on.
+    Seal(bool),
+}
+
+/// The part that a write has in undo.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Undoing {
+    #[default]
+    Alone,
+    /// It is undone with the step before it.
+    Joined,
+    Never,
+}
+
+impl Undoing {
+    pub(super) const fn name(self) -> Option<&'static str> {
+        match self {
+            Self::Alone => None,
+            Self::Joined => Some("joined"),
+            Self::Never => Some("never"),
+        }
+    }
+
+    pub(super) fn named(name: Option<Json<'_>>) -> Self {
+        let name = name.and_then(Json::as_str);
+        [Self::Joined, Self::Never]
+            .into_iter()
+            .find(|it| it.name() == name.as_deref())
+            .unwrap_or_default()
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -33,6 +68,7 @@ pub(super) struct StepEvents<'a> {
     pub(super) count: u32,
     /// The release that has written them.
     pub(super) release: Option<u32>,
+    pub(super) undoing: Undoing,
 }
 
 /// A record cannot be read.
@@ -72,7 +108,7 @@ impl<'a> Record<'a> {
         let text = text.ok_or(DamageCause::Damaged)?;
         let (header, lines) = text.split_once('\n').unwrap_or((text, ""));
         let header = Json::parse(header).ok().ok_or(DamageCause::Damaged)?;
-        if number_at(header, "format") != Some(FORMAT) {
+        if !matches!(number_at(header, "format"), Some(FORMAT | LATER_FORMAT)) {
             return Err(DamageCause::NewerFormat);
         }
         Self::from_parts(header, lines).ok_or(DamageCause::Damaged)
@@ -80,10 +116,13 @@ impl<'a> Record<'a> {
 
     fn from_parts(header: Json<'a>, lines: &'a str) -> Option<Self> {
         let release = number_at(header, "release");
-        let events = number_at(header, "count").map(|count| StepEvents { lines, count, release });
+        let undoing = Undoing::named(header.get("undo"));
+        let events =
+            number_at(header, "count").map(|count| StepEvents { lines, count, release, undoing });
         let change = match &*header.get("kind")?.as_str()? {
             "step" => Change::Step(events?),
-            "redo" => Change::Redo(events?),
+            "redo" => Change::Redo(events?, number_at(header, "steps").unwrap_or(1)),
+            "seal" => Change::Seal(header.get("isSealed")?.as_bool()?),
             "undo" => Change::Undo { undoes: number_at(header, "undoes")? },
             _ => return None,
         };
@@ -91,17 +130,27 @@ impl<'a> Record<'a> {
     }
 
     pub(super) fn to_text(&self) -> String {
-        let (kind, number, events) = match self.change {
-            Change::Step(events) => (r#""step","count""#, events.count, Some(events)),
-            Change::Redo(events) => (r#""redo","count""#, events.count, Some(events)),
-            Change::Undo { undoes } => (r#""undo","undoes""#, undoes, None),
+        let (kind, events, is_later) = match self.change {
+            Change::Step(it) => {
+                (format!(r#""step","count":{}"#, it.count), Some(it), it.undoing == Undoing::Never)
+            }
+            Change::Redo(it, 1) => (format!(r#""redo","count":{}"#, it.count), Some(it), false),
+            Change::Redo(it, steps) => {
+                (format!(r#""redo","count":{},"steps":{steps}"#, it.count), Some(it), true)
+            }
+            Change::Undo { undoes } => (format!(r#""undo","undoes":{undoes}"#), None, false),
+            Change::Seal(is_sealed) => (format!(r#""seal","isSealed":{is_sealed}"#), None, true),
         };
-        let mut text = alloc::format!(r#"{{"format":{FORMAT},"id":"#);
+        let mut text =
+            format!(r#"{{"format":{},"id":"#, if is_later { LATER_FORMAT } else { FORMAT });
         quote(&self.id, &mut text);
-        // Writing to a String cannot fail.
-        let _ = write!(text, r#","kind":{kind}:{number}"#);
+        text.extend([r#","kind":"#, &kind]);
         if let Some(release) = events.and_then(|events| events.release) {
+            // Writing to a String cannot fail.
             let _ = write!(text, r#","release":{release}"#);
+        }
+        if let Some(name) = events.and_then(|events| events.undoing.name()) {
+            text.extend([r#","undo":""#, name, "\""]);
         }
         text + "}\n" + events.map_or("", |events| events.lines)
     }

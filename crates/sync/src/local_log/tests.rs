@@ -71,13 +71,15 @@ impl Tab {
     }
 
     fn undo(&mut self, records: &mut Records) {
-        self.write(records, |tab| Ok(tab.log.draft_undo())).unwrap();
+        self.write(records, |tab| tab.log.draft_undo(&tab.engine)).unwrap();
     }
 
     fn redo(&mut self, records: &mut Records) {
         self.pull(records);
-        let step = self.log.next_redo().and_then(|number| records[number as usize - 1].clone());
-        self.write(records, |tab| tab.log.draft_redo(step.as_deref())).unwrap();
+        let text = |number: u32| records[number as usize - 1].clone().unwrap_or_default();
+        let steps: Vec<_> = self.log.next_redo().into_iter().map(text).collect();
+        let steps: Vec<_> = steps.iter().map(String::as_str).collect();
+        self.write(records, |tab| tab.log.draft_redo(&steps)).unwrap();
     }
 
     fn import(&mut self, records: &mut Records, input: &Input) -> Result<(), DraftError> {
@@ -170,12 +172,12 @@ fn any_tab_undoes_and_redoes_and_a_new_step_ends_redo() {
     other.undo(&mut records);
     other.undo(&mut records);
     one.redo(&mut records);
-    assert_eq!((one.numbers(), one.log.next_redo()), (vec![1, 2], Some(3)));
+    assert_eq!((one.numbers(), one.log.next_redo()), (vec![1, 2], vec![3]));
 
     other.send(&mut records, "a", 4);
     one.redo(&mut records);
 
-    assert_eq!((one.numbers(), one.log.next_redo(), records.len()), (vec![1, 2, 4], None, 7));
+    assert_eq!((one.numbers(), one.log.next_redo(), records.len()), (vec![1, 2, 4], vec![], 7));
 }
 
 #[test]
@@ -207,7 +209,7 @@ fn records_and_the_head_of_a_cache_have_format_1() {
 fn a_log_goes_on_from_its_cache_and_says_how_far_an_undo_has_outdated_that() {
     let head = r#"{"format":1,"last":4,"done":[[1,0],[2,1,0]],"undone":[3]}"#;
     let mut tab = Tab::new("a");
-    for other in ["{}", "[", &head.replace(":1,", ":2,"), &head.replace("[3]", "[null]")] {
+    for other in ["{}", "[", &head.replace(":1,", ":3,"), &head.replace("[3]", "[null]")] {
         assert!(!tab.log.restore(other), "{other}");
     }
 
@@ -230,7 +232,7 @@ fn an_unreadable_record_stops_drafts_and_the_others_are_applied() {
         (None, DamageCause::Damaged),
         (Some("{"), DamageCause::Damaged),
         (Some(r#"{"format":1,"id":"x","kind":"step"}"#), DamageCause::Damaged),
-        (Some(r#"{"format":2}"#), DamageCause::NewerFormat),
+        (Some(r#"{"format":3}"#), DamageCause::NewerFormat),
         (Some(r#"{"format":1,"id":"x","kind":"step","count":1}"#), DamageCause::UnreadableEvents),
     ];
     for (text, cause) in faults {
@@ -239,7 +241,7 @@ fn an_unreadable_record_stops_drafts_and_the_others_are_applied() {
         tab.pull(&records);
 
         assert_eq!(tab.log.begin_batch(&tab.engine, "b"), Err(Damage { record: 2, cause }));
-        assert_eq!((tab.numbers(), tab.log.can_undo()), (vec![1, 3], false));
+        assert_eq!((tab.numbers(), tab.log.can_undo(tab.engine.log())), (vec![1, 3], false));
         assert_eq!(tab.log.cache_head(), None);
     }
 

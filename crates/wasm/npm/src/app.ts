@@ -12,6 +12,8 @@ import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 
 export { type Projection, projection } from "./app/projection.js";
+export { type Table, table } from "./app/table.js";
+export type { EventsOf } from "./app/typed-events.js";
 export type { AppTypes, Cells, Schema, TypesOf } from "./app/typing.js";
 export type { DecideContext, DecidedEvent } from "./exports.js";
 export type { Condition, Sql } from "./messages/condition.js";
@@ -159,7 +161,7 @@ type RecordedOf<Events> =
 type LiteralHint = { type: ""; data: Literals; impossible: never };
 type Literals = "" | 0 | true | Literals[] | { [field: string]: Literals };
 
-type Decision<Events> = readonly (EventOf<Events> | LiteralHint)[] | { rejected: string };
+type Decision<Events> = readonly (EventOf<Events> | LiteralHint)[] | { rejected: string; details?: unknown };
 
 /** The rows of views by their names; any name if the views are a server's. */
 type Rows<Given, Events = undefined> = [Given] extends [object]

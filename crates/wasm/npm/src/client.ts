@@ -1,6 +1,7 @@
 // The documented class of the package. The parts in `page` do its work.
 
 import { takeValue } from "./app/take-value.js";
+import type { TypedExpectation, TypedInput } from "./app/typed-events.js";
 import type {
   Aggregates,
   AnyRow,
@@ -19,10 +20,9 @@ import type {
   ViewName,
 } from "./app/typing.js";
 import type { App } from "./app.js";
-import { requireOptions } from "./border.js";
+import { requireKind, requireOptions } from "./border.js";
 import type { Token } from "./browser/login.js";
 import type { Upcasters, Views } from "./definitions.js";
-import type { EventInput } from "./events.js";
 import type { AtTime, Cell, Outcome, Signal, Why } from "./exports.js";
 import { forget } from "./keep/forget.js";
 import type { LiveQuery } from "./live.js";
@@ -41,6 +41,7 @@ import type {
   BackendOptions,
   FollowTarget,
   PullResult,
+  TableBackend,
 } from "./page/backend.js";
 import { ClientParts } from "./page/client-parts.js";
 import type { EngineLink } from "./page/engine-link.js";
@@ -49,13 +50,14 @@ import {
   type FollowOptions,
   type ForgetOptions,
   type OpenOptions,
-  type PostOptions,
   type SendOptions,
   takeKeep,
 } from "./page/options.js";
 import { type RowPage, requireQuery, type SelectQuery } from "./query/query.js";
 
 export type { OpenOptions, SendOptions, SentCommand };
+
+type TypedOptions<Types extends AppTypes, Type extends string> = SendOptions<Type, TypedExpectation<Types, Type>>;
 
 /**
  * Live tables over events, at any position of them.
@@ -121,6 +123,14 @@ export class Everview<Types extends AppTypes = any> {
   /** The position of the last event. */
   get head(): number {
     return this.#client.state.told.head;
+  }
+
+  /**
+   * The first position whose rows are known. It is 0, unless they begin with a snapshot, or with the state or the tables
+   * of a backend.
+   */
+  get earliest(): number {
+    return this.#client.state.told.earliest;
   }
 
   /** True while the rows follow new events. */
@@ -213,10 +223,10 @@ export class Everview<Types extends AppTypes = any> {
    * Throws `event-invalid`, `id-taken`, `argument-invalid`, `mapping-invalid`, `streams-diverged` with `streams`, and
    * `add-refused` while an Everview server or a backend is followed, or with `keep` but without `local`.
    */
-  async add(
+  async add<Type extends EventName<Types> = EventName<Types>>(
     events:
-      | EventInput<EventName<Types>>
-      | readonly EventInput<EventName<Types>>[]
+      | TypedInput<Types, Type>
+      | readonly TypedInput<Types, Type>[]
       | Uint8Array
       | ArrayBuffer
       | ReadableStream<Uint8Array>,
@@ -239,7 +249,25 @@ export class Everview<Types extends AppTypes = any> {
     return this.#link.run((loaded) => loaded.step("redo"));
   }
 
-  /** Returns the local log without its undone events as NDJSON, which `add` imports. Throws `not-local`. */
+  /**
+   * Moves the events of a local application to the followed backend, as commands of the type `everview.Adopt`. They
+   * show at once. Resolves when `pull` has returned all of them, and the local log is deleted. After a reload, call it
+   * again to go on.
+   *
+   * Throws `command-rejected` and `adoption-incomplete`, after which the local log opens as before. Also throws
+   * `not-following`, `storage-failed` and `closed`.
+   */
+  async adopt(keep: Keep): Promise<void> {
+    requireKind(keep, "string or object", "keep");
+    const guest = takeKeep(keep);
+    return this.#link.run((loaded) => loaded.adopt(guest));
+  }
+
+  /**
+   * Returns the local log without its undone events, or the confirmed events of a backend, as NDJSON that `add` imports.
+   *
+   * Throws `not-local`.
+   */
   export(): Promise<ReadableStream<Uint8Array>> {
     return this.#link.run((loaded) => loaded.export());
   }
@@ -419,6 +447,8 @@ export class Everview<Types extends AppTypes = any> {
     backend: Backend<Cursor, PullResult<Cursor>> | (Backend<Cursor, object> & { mapping: BackendMapping }),
     options?: BackendOptions,
   ): Promise<void>;
+  /** Does the same for a backend that has rows and no events. */
+  follow(backend: TableBackend, options?: BackendOptions): Promise<void>;
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
@@ -446,29 +476,29 @@ export class Everview<Types extends AppTypes = any> {
    * have its events. If the deciders reject it, nothing shows, and the server is asked all the same. With `local`, its
    * result shows once it is stored.
    *
-   * Throws `command-invalid` with the `issues` of its schema, `command-rejected`, `command-undecided`,
+   * Throws `command-invalid` with the `issues` of its schema, `command-rejected` with any `details`, `command-undecided`,
    * `command-breaks-view` with `view`, `column` and `value`, `aborted`, `closed`, `user-changed`, `server-refused`,
    * `not-following`, and what `post` throws.
    */
-  async send<Answer, Name extends string = string>(
+  async send<Answer, Name extends string = string, Type extends EventName<Types> = EventName<Types>>(
     type: CommandName<Types, Name>,
     stream: string,
     data: CommandData<Types, Name>,
-    options: SendOptions<EventName<Types>> & { post: (command: SentCommand) => Promise<Answer> },
+    options: TypedOptions<Types, Type> & { post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
   /** A command that only your own API knows needs no declaration, if it has `expect`. */
-  async send<Answer, Name extends string>(
+  async send<Answer, Name extends string, Type extends EventName<Types> = EventName<Types>>(
     type: Exclude<Name, keyof Types["commands"]>,
     stream: string,
     data: unknown,
-    options: SendOptions<EventName<Types>> & { expect: object; post: (command: SentCommand) => Promise<Answer> },
+    options: TypedOptions<Types, Type> & { expect: object; post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
-  async send<Name extends string>(
+  async send<Name extends string, Type extends EventName<Types> = EventName<Types>>(
     type: CommandName<Types, Name>,
     stream: string,
-    ...rest: Sent<CommandData<Types, Name>, SendOptions<EventName<Types>>>
+    ...rest: Sent<CommandData<Types, Name>, TypedOptions<Types, Type>>
   ): Promise<Outcome>;
-  async send(type: string, stream: string, data: unknown = {}, options: PostOptions = {}): Promise<unknown> {
+  async send(type: string, stream: string, data: unknown = {}, options: object = {}): Promise<unknown> {
     return this.#client.commands.send(type, stream, data, options);
   }
 

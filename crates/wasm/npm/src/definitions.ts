@@ -74,6 +74,8 @@ export interface Definitions {
   /** The text of a definitions file; undefined for the views of the server that is followed. */
   text: string | undefined;
   projectors: readonly (readonly [name: string, projector: Projector])[];
+  /** True if a view is a `table`. */
+  hasTables?: boolean;
   /** The names of the functions that the worker must have imported itself. */
   imported?: string;
   /** For an application: the text with its slices, which tells its versions apart. */
@@ -97,7 +99,8 @@ export function definitionsOf(given: string | Views | undefined, upcasters?: Upc
   const all = Object.entries(views);
   const projectors = all.filter((entry): entry is [string, Projector] => isProjector(entry[1]));
   const written = all.filter(([, view]) => !isProjector(view));
-  return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters, tables }), projectors };
+  const hasTables = written.some(([, view]) => Object.keys((view as TableView)?.on ?? [view]).length === 0);
+  return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters, tables }), projectors, hasTables };
 }
 
 export function isProjector(view: Views[string]): view is Projector {

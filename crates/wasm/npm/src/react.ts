@@ -1,7 +1,7 @@
-import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
+import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
-import type { UndoState } from "./messages/offline-state.js";
+import type { PendingCommand, RejectedCommand, UndoState } from "./messages/offline-state.js";
 import type { OptionalQuery } from "./messages/table.js";
 import { standingIn } from "./query/changing-query.js";
 import { type LiveResult, rowsOfResult } from "./query/initial-rows.js";
@@ -75,6 +75,51 @@ export function useUndo(everview: Everview): UndoState {
     () => undoStateOf(everview),
     () => NO_UNDO,
   );
+}
+
+/** The commands that a server renders. */
+const NO_COMMANDS: readonly never[] = Object.freeze([]);
+
+/** Returns the commands that wait for the server, as in `pending`. */
+export function usePending(everview: Everview): readonly PendingCommand[] {
+  requireSource(everview);
+  return useSyncExternalStore(
+    everview.subscribe,
+    () => everview.pending,
+    () => NO_COMMANDS,
+  );
+}
+
+/** Returns the commands that have failed while no `send` waited, as in `rejected`. */
+export function useRejected(everview: Everview): readonly RejectedCommand[] {
+  requireSource(everview);
+  return useSyncExternalStore(
+    everview.subscribe,
+    () => everview.rejected,
+    () => NO_COMMANDS,
+  );
+}
+
+/**
+ * Binds an input to a row: spread the result into it. It shows the typed text until `save` has ended and the row has
+ * that too, so the caret stays.
+ */
+export function useDraft(
+  value: string,
+  save: (text: string) => PromiseLike<unknown>,
+): { value: string; onChange(event: { currentTarget: { value: string } }): void } {
+  const [draft, setDraft] = useState<{ text: string }>();
+  return {
+    value: draft?.text ?? value,
+    onChange(event) {
+      const typed = { text: event.currentTarget.value };
+      setDraft(typed);
+      // A failure stays an unhandled rejection, unless `save` catches it.
+      void Promise.resolve(save(typed.text)).finally(() =>
+        setDraft((latest) => (latest === typed ? undefined : latest)),
+      );
+    },
+  };
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

@@ -1,7 +1,7 @@
 import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
 import { Listeners } from "./listeners.js";
-import type { UndoState } from "./messages/offline-state.js";
+import type { PendingCommand, RejectedCommand, UndoState } from "./messages/offline-state.js";
 import type { OptionalQuery } from "./messages/table.js";
 import { ChangingQuery } from "./query/changing-query.js";
 import { type LiveResult, LOADING } from "./query/initial-rows.js";
@@ -62,6 +62,18 @@ export function useLiveQuery(source: Source, query: MaybeReadable<OptionalQuery>
 export function useUndo(everview: Everview): Readable<UndoState> {
   requireSource(everview);
   return { subscribe: (run) => told(everview, () => undoStateOf(everview), run) };
+}
+
+/** Returns a store with the commands that wait for the server, as in `pending`. */
+export function usePending(everview: Everview): Readable<readonly PendingCommand[]> {
+  requireSource(everview);
+  return { subscribe: (run) => told(everview, () => everview.pending, run) };
+}
+
+/** Returns a store with the commands that have failed while no `send` waited, as in `rejected`. */
+export function useRejected(everview: Everview): Readable<readonly RejectedCommand[]> {
+  requireSource(everview);
+  return { subscribe: (run) => told(everview, () => everview.rejected, run) };
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

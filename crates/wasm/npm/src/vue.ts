@@ -2,7 +2,7 @@ import type { MaybeRefOrGetter, ShallowRef } from "vue";
 import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffect } from "vue";
 import type { AnyRow, AppTypes, Checked, Found, Unknown } from "./app/typing.js";
 import type { Everview } from "./client.js";
-import type { UndoState } from "./messages/offline-state.js";
+import type { PendingCommand, RejectedCommand, UndoState } from "./messages/offline-state.js";
 import type { OptionalQuery } from "./messages/table.js";
 import { ChangingQuery } from "./query/changing-query.js";
 import { type LiveResult, LOADING, rowsOfResult } from "./query/initial-rows.js";
@@ -51,18 +51,22 @@ export function useLiveQuery(
 
 /** Returns a ref with `canUndo` and `canRedo` of a local application. */
 export function useUndo(everview: Everview): Readonly<ShallowRef<UndoState>> {
-  requireSource(everview);
-  const [state, isHydrating] = [shallowRef(undoStateOf(everview)), useHydrating()];
-  onEnd(everview.subscribe(() => (state.value = undoStateOf(everview))));
-  return computed(() => (isHydrating.value ? NO_UNDO : state.value));
+  return useState(everview, () => undoStateOf(everview), NO_UNDO);
+}
+
+/** Returns a ref with the commands that wait for the server, as in `pending`. */
+export function usePending(everview: Everview): Readonly<ShallowRef<readonly PendingCommand[]>> {
+  return useState(everview, () => everview.pending, []);
+}
+
+/** Returns a ref with the commands that have failed while no `send` waited, as in `rejected`. */
+export function useRejected(everview: Everview): Readonly<ShallowRef<readonly RejectedCommand[]>> {
+  return useState(everview, () => everview.rejected, []);
 }
 
 /** Returns the state of the connection, and the number of pending commands. */
 export function useConnection(source: Everview | Rows): Readonly<ShallowRef<ConnectionState>> {
-  requireSource(source);
-  const [state, isHydrating] = [shallowRef(connectionOf(source)), useHydrating()];
-  onEnd(source.subscribe(() => (state.value = connectionOf(source))));
-  return computed(() => (isHydrating.value ? CONNECTING : state.value));
+  return useState(source, () => connectionOf(source), CONNECTING);
 }
 
 /** Returns a ref with the position that the rows show, the last one, and whether the rows follow new events. */
@@ -71,6 +75,14 @@ export function useTimeline(everview: Everview): Readonly<ShallowRef<Timeline>> 
   const timeline = shallowRef(timelineOf(everview));
   onEnd(everview.subscribe(() => (timeline.value = timelineOf(everview))));
   return timeline;
+}
+
+/** `rendered` is the value that a server renders. */
+function useState<Value>(source: Source, read: () => Value, rendered: Value): Readonly<ShallowRef<Value>> {
+  requireSource(source);
+  const [state, isHydrating] = [shallowRef(read()) as ShallowRef<Value>, useHydrating()];
+  onEnd(source.subscribe(() => (state.value = read())));
+  return computed(() => (isHydrating.value ? rendered : state.value));
 }
 
 function useQueryRef<Value>(

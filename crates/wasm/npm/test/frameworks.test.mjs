@@ -112,3 +112,31 @@ test("`useUndo` of Vue and Svelte changes only when a button would", async (cont
 
   assert.deepEqual(seen, { vue: [false, false, true], svelte: [false, false, true] });
 });
+
+test("`usePending` and `useRejected` of Vue and Svelte follow the commands", async (context) => {
+  const { folder } = new Project(context);
+  symlinkSync(join(import.meta.dirname, "../node_modules/vue"), join(folder, "node_modules/vue"), "junction");
+  const keep = { user: "ann", folder: join(folder, "kept") };
+  const backend = (push) => ({ name: "api", pull: () => ({ events: [], hasMore: false }), push });
+  const earlier = await Everview.open({ keep });
+  await earlier.follow(backend(() => Promise.reject(new Error("offline"))));
+  await new Promise((onQueued) => earlier.send("Claim", "a", {}, { onQueued }).catch(() => {}));
+  earlier.close();
+
+  const db = await Everview.open({ keep });
+  context.after(() => db.close());
+  const [vue, svelte] = [
+    await import(pathToFileURL(join(folder, "node_modules/everview/vue.js"))),
+    await inPackage("svelte.js"),
+  ];
+  const [pending, rejected, stores] = [vue.usePending(db), vue.useRejected(db), {}];
+  for (const name of ["usePending", "useRejected"]) svelte[name](db).subscribe((value) => (stores[name] = value));
+  const { promise, resolve } = Promise.withResolvers();
+  await db.follow(backend(() => promise));
+  await until(() => pending.value.length === 1 && stores.usePending.length === 1);
+  resolve({ rejected: "taken", details: { field: "name" } });
+
+  await until(() => pending.value.length === 0 && stores.usePending.length === 0);
+  for (const [{ reason, details }] of [rejected.value, stores.useRejected])
+    assert.deepEqual([reason, details], ["taken", { field: "name" }]);
+});

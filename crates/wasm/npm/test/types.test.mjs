@@ -31,7 +31,7 @@ function compiled(file) {
 
 test("misspelt names do not compile, and programs with their own types do", () => {
   symlinkSync(join(modules, "vue"), join(folder, "../node_modules/vue"), "junction");
-  for (const file of ["inferred.ts", "application.ts", "backend.ts", "rules.ts"]) {
+  for (const file of ["inferred.ts", "application.ts", "backend.ts", "rules.ts", "rows.ts"]) {
     copyFileSync(join(import.meta.dirname, "consumer", file), join(folder, file));
     assert.equal(compiled(file), "");
   }

@@ -142,6 +142,18 @@ impl Follower {
         )
     }
 
+    /// Takes the JSON of what the backend's `start` or the function of a table has returned.
+    #[wasm_bindgen(js_name = receiveRows)]
+    pub fn receive_rows(
+        &mut self,
+        engine: &mut Engine,
+        now: f64,
+        request: u32,
+        bytes: Vec<u8>,
+    ) -> Stepped {
+        self.step_backend(engine, now, BackendInput::Listed { request: request.into(), bytes }, 0)
+    }
+
     /// Notes that the backend's `push` has accepted a command, or has rejected it for a reason.
     #[wasm_bindgen(js_name = notePushed)]
     pub fn note_pushed(

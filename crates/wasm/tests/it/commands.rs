@@ -104,7 +104,7 @@ fn a_wrong_prediction_leaves_no_trace() {
     engine.read(&Uint8Array::from(taken("k2", "a", "you").as_bytes()), None).unwrap();
     assert_eq!(seats(&mut engine), "a:you");
     let pending = engine.pending().unwrap()[0].to_rust().unwrap();
-    assert_eq!(pending.outcome, Outcome::Rejected { reason: "taken by you".into() });
+    assert_eq!(pending.outcome, Outcome::Rejected { reason: "taken by you".into(), details: None });
     assert!(engine.refused("k1").unwrap());
     assert!(!engine.refused("k1").unwrap());
 

@@ -16,7 +16,7 @@ use crate::{Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 #[derive(Debug, Clone)]
 pub(super) struct ReadSet {
     /// The version of the stream before the command.
-    version: u64,
+    pub(super) version: u64,
     /// The content of the stream's mark there, if the decision has read any events or a cached state.
     content: Option<u64>,
     pub(super) lookups: Vec<RowLookup>,
@@ -93,6 +93,10 @@ impl<'a, 'e> RecordingStore<'a, 'e> {
 }
 
 impl EventStore for RecordingStore<'_, '_> {
+    fn lacks_earlier_events(&self) -> bool {
+        self.store.lacks_earlier_events()
+    }
+
     fn takes_several_streams(&self) -> bool {
         true
     }

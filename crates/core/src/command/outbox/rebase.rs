@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::read_set::{RecordingStore, RowLookup};
+use super::read_set::{ReadSet, RecordingStore, RowLookup};
 use super::{Outbox, Pending, PendingEntry};
 use crate::command::is_event_of;
 use crate::command::store::UserStore;
@@ -47,7 +47,9 @@ impl Outbox {
         }
         let mut unfolded_types = Vec::new();
         for mut entry in core::mem::take(&mut self.entries) {
-            if self.confirm(&mut entry.pending, engine.log(), bus) {
+            if self.confirm(&mut entry.pending, engine.log(), bus)
+                || self.confirm_by_key(&mut entry, engine.log())
+            {
                 confirmed.push(entry.pending);
                 continue;
             }
@@ -94,6 +96,29 @@ impl Outbox {
                 && is_event_of(&key, &it.id)
         });
         let Some(version) = events.last().map(|event| event.version) else { return false };
+        let positions = events.iter().map(|event| event.position).collect();
+        pending.prediction = Ok(Outcome::Accepted { positions, version });
+        true
+    }
+
+    /// Does the same if a backend's events stand where the predicted ones stood, with the command's key. Deciding it
+    /// again would give its stream these events twice, and so spoil the cached state for the commands after it.
+    fn confirm_by_key(
+        &self,
+        PendingEntry { pending, read_set }: &mut PendingEntry,
+        log: &Log,
+    ) -> bool {
+        let Some(ReadSet { version, events: predicted, .. }) = read_set else { return false };
+        let stream = &pending.command.stream;
+        if log.version(stream) <= *version {
+            return false;
+        }
+        let mut events = log.stream_page(stream, *version, predicted.len() + 1);
+        events.retain(|it| {
+            it.position <= self.position && it.command_key().as_deref() == Some(pending.key())
+        });
+        let last = events.last().filter(|_| events.len() == predicted.len());
+        let Some(version) = last.map(|event| event.version) else { return false };
         let positions = events.iter().map(|event| event.position).collect();
         pending.prediction = Ok(Outcome::Accepted { positions, version });
         true

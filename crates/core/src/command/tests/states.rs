@@ -72,6 +72,19 @@ fn each_event_is_folded_once_however_many_streams_take_turns() {
 
 #[test]
 fn a_state_outlasts_the_confirmation_of_the_predictions_in_it() {
+    confirm_in_turn(&|key| poured(&format!("command/{key}/1"), "t0", "Poured", 2));
+}
+
+#[test]
+fn a_state_outlasts_a_confirmation_by_a_backend_with_ids_of_its_own() {
+    confirm_in_turn(&|key| NewEvent {
+        attributes: vec![(crate::command::KEY_ATTRIBUTE.into(), format!("\"{key}\""))],
+        ..poured(&format!("of-{key}"), "t0", "Poured", 2)
+    });
+}
+
+/// Keeps two commands pending, and confirms the first of them by the event for its key.
+fn confirm_in_turn(event_of: &dyn Fn(&str) -> NewEvent) {
     let (mut bus, folded) = counting_bus();
     let mut engine = engine_with(1, 100);
     let mut outbox = Outbox::new(&engine);
@@ -80,7 +93,7 @@ fn a_state_outlasts_the_confirmation_of_the_predictions_in_it() {
 
     for number in 0..10 {
         outbox.dispatch(&mut engine, &mut bus, NOW, &command(number + 1)).unwrap();
-        let event = poured(&format!("command/k{number}/1"), "t0", "Poured", 2);
+        let event = event_of(&format!("k{number}"));
         let confirm = |engine: &mut Engine| engine.append(Epoch::new(1), &event).unwrap();
         assert_eq!(outbox.confirmed(&mut engine, &mut bus, confirm).1.len(), 1);
     }

@@ -7,7 +7,7 @@ use crate::collections::sort;
 use crate::dataflow::{CellOrigin, OriginRow};
 use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::log::EventText;
-use crate::projection::{ClauseOutcome, DeclaredProjection, EventScope, TracedCell};
+use crate::projection::{ClauseOutcome, DeclaredProjection, EventScope, ROW_PLAN, TracedCell};
 use crate::sql::known_columns;
 use crate::table::{Slot, Table};
 use crate::value::cell::Cell;
@@ -408,7 +408,7 @@ impl ViewSet {
         let (segment, _) = log.segment_of(position)?;
         let (events, values) = batch.open(&segment.block);
         let event = events.first()?;
-        let plan = kinds.clauses(event.kind, view)?;
+        let plan = kinds.clauses(event.kind, view).filter(|plan| *plan != ROW_PLAN)?;
         Some(fold(declared, plan, &mut EventScope { event, values, paths, log, dictionary }, table))
     }
 }

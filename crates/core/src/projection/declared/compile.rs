@@ -58,6 +58,7 @@ impl DeclaredProjection {
         compiler.find_numbers(definition, &parsed, &columns);
         let is_source_table = definition.is_source_table(view);
         let mut key = Vec::new();
+        let mut names = columns::key_names(&parsed).into_iter();
         for (part, (expr, column)) in parsed.iter().zip(&columns.key).enumerate() {
             let column_type = columns.key_type(part);
             let expr = compiler.bind("key", expr, None, column_type)?;
@@ -67,6 +68,7 @@ impl DeclaredProjection {
             // The names of two streams may be one moment, and their rows may have different owners.
             let is_exact = is_source_table || matches!(expr, Expr::Leaf(ClauseOperand::Event(_)));
             key.push(KeyPart {
+                name: names.next().unwrap_or_default(),
                 value: CompiledExpr::of(expr),
                 column_type,
                 column: *column,

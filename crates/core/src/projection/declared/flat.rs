@@ -151,7 +151,7 @@ impl DeclaredProjection {
         data: &mut FlatData<'_>,
         ChangeRecorder { table, changes }: ChangeRecorder<'_>,
     ) -> Option<()> {
-        let plan = self.flat[plan].as_ref()?;
+        let plan = self.flat.get(plan)?.as_ref()?;
         let key = plan.key.read(event, data);
         if !key.is_text() && key.small_integer().is_none() {
             return None;

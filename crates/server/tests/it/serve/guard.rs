@@ -373,6 +373,10 @@ fn the_audit_has_changes_and_refusals_and_only_the_node_writes_it() {
     let forged = event("1", "Forged", "{}").replace("o-1", "$audit");
     assert_eq!(node.0.post("/events", &forged).1["code"], "name-reserved");
     assert_eq!(node.0.post("/commands/PlaceOrder?stream=$audit", "{}").1["code"], "name-reserved");
+    // Its events would replace any row.
+    let row =
+        event("2", "everview.rows.orders", r#"{"key":["o-1"]}"#).replace("\"o-1\",", "\"$rows\",");
+    assert_eq!(node.0.post("/events", &row).1["code"], "name-reserved");
     let audit = node.0.text("/streams/$audit/events");
     for expected in [
         "everview.LogTakenOver",

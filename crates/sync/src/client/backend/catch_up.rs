@@ -2,13 +2,16 @@
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
 
 use everview_core::{Engine, Log, NewEvent, Position};
 
+use super::lists::TableList;
 use super::page::PageProblem;
+use super::row_index::RowIndex;
 use super::tail::PageFit;
-use super::{BackendCall, EventPage, LogTail, PageError, is_listen};
-use crate::client::pending_request::{RequestFailure, RequestPurpose};
+use super::{BackendCall, EventPage, LogTail, PageError, is_listen, is_pull};
+use crate::client::pending_request::RequestFailure;
 use crate::client::{Client, ClientError, ClientOutput, Phase, STALE_MS, Signal};
 use crate::wire::MirrorError;
 
@@ -29,10 +32,15 @@ const MAX_WAITING_BYTES: usize = 128 << 20;
 pub(super) struct CatchUp {
     /// The events that the engine lacks, a line each, and their end.
     lines: String,
-    tail: LogTail,
+    pub(super) tail: LogTail,
+    /// True if the log begins with it.
+    pub(super) is_first: bool,
+    /// The response of `start`, and those of the tables.
+    pub(super) state: Option<String>,
+    pub(super) lists: Vec<TableList>,
     /// True if only time has caused it.
     is_poll: bool,
-    /// True if it begins with the first event, and replaces all that the engine has once it is complete.
+    /// True if it is a first one that replaces all that the engine has, once it is complete.
     is_replacement: bool,
     /// The time from which it is overdue, once it has a page and awaits more.
     deadline: Option<i64>,
@@ -54,17 +62,36 @@ enum CatchUpStage {
 impl Client {
     /// Begins a catch-up, after the pages that a failed one has left.
     pub(super) fn begin_catch_up(&mut self) {
+        let backend = &self.backend;
+        let is_due = backend.must_begin_anew || backend.tail.origin != backend.origin;
+        if is_due && !backend.catch_up.as_ref().is_some_and(|it| it.is_first) {
+            self.begin_anew();
+        }
         self.queue.note_catch_up();
         let backend = &mut self.backend;
         let new = || CatchUp { tail: backend.tail.clone(), ..CatchUp::default() };
         let mut catch_up = backend.catch_up.take().unwrap_or_else(new);
         catch_up.is_poll = !core::mem::take(&mut backend.is_requested);
-        self.pull(catch_up);
+        self.begin_lists(&mut catch_up);
+        self.call_next(catch_up);
     }
 
-    fn pull(&mut self, catch_up: CatchUp) {
-        let request = self.begin_request(RequestPurpose::Pull, 0);
-        self.note_sent(request);
+    /// Prepares a first catch-up. Rows that are shown stay until it is complete, but are not current.
+    fn begin_anew(&mut self) {
+        let has_events = Position::START < self.position();
+        let is_replacement = has_events && self.phase == Phase::Following;
+        if has_events && !is_replacement {
+            self.reload();
+        }
+        self.keeping.is_behind |= is_replacement;
+        self.backend.must_begin_anew = true;
+        let tail = LogTail::of_origin(&self.backend.origin);
+        self.backend.catch_up =
+            Some(CatchUp { tail, is_first: true, is_replacement, ..CatchUp::default() });
+    }
+
+    pub(super) fn pull(&mut self, catch_up: CatchUp) {
+        let request = self.begin_read();
         let after = catch_up.tail.before.clone();
         self.backend.calls.push_back(BackendCall::Pull { request, after });
         self.backend.catch_up = Some(catch_up);
@@ -73,9 +100,18 @@ impl Client {
     pub(super) fn receive_page(&mut self, mut page: Result<EventPage, PageError>) {
         let Some(mut catch_up) = self.backend.catch_up.take() else { return };
         let empty_since = self.backend.empty_since.take().unwrap_or(self.now);
-        if page.as_ref().is_ok_and(|page| catch_up.tail.lacks_exact_integers(page)) {
+        let is_expired = page.as_ref().is_ok_and(|page| page.is_expired);
+        if is_expired && !self.backend.shape.has_start {
+            return self.refuse("pull", &PageProblem::Expired.into());
+        }
+        if is_expired && catch_up.is_first {
+            return self.refuse("pull", &PageProblem::ExpiredAtOnce.into());
+        }
+        if is_expired || page.as_ref().is_ok_and(|page| catch_up.tail.lacks_exact_integers(page)) {
+            self.backend.must_begin_anew = true;
+            self.backend.is_requested = true;
             self.keeping.is_behind = true;
-            return self.pull(CatchUp { is_replacement: true, ..CatchUp::default() });
+            return;
         }
         if let Some(page) = page.as_ref().ok().filter(|page| !page.events.is_empty()) {
             if catch_up.tail.cursor.is_none() {
@@ -86,7 +122,7 @@ impl Client {
         let ends_part = self.is_overdue(&catch_up)
             && page.as_mut().is_ok_and(|page| page.end_between_commands(catch_up.lines.is_empty()));
         match page.and_then(|page| catch_up.tail.advance(page, &mut catch_up.lines)) {
-            Err(error) => self.refuse_page(&error),
+            Err(error) => self.refuse("pull", &error),
             Ok(PageFit::Continues { .. }) if ends_part => {
                 self.note_lag();
                 self.backend.catch_up = Some(CatchUp { stage: CatchUpStage::HasPart, ..catch_up });
@@ -118,12 +154,8 @@ impl Client {
         }
     }
 
-    fn continue_catch_up(&mut self, mut catch_up: CatchUp, has_more: bool) {
+    pub(super) fn continue_catch_up(&mut self, mut catch_up: CatchUp, has_more: bool) {
         self.received_at = self.now;
-        if !has_more && catch_up.is_replacement {
-            // The engine loses the old events and gets these in one step.
-            self.reload();
-        }
         if !has_more || self.phase != Phase::Following {
             catch_up.stage = if has_more { CatchUpStage::HasPage } else { CatchUpStage::Complete };
             self.backend.catch_up = Some(catch_up);
@@ -180,14 +212,33 @@ impl Client {
             }
         }
         let waiting = self.backend.catch_up.take_if(|it| it.stage != CatchUpStage::Pulling);
-        let (Some(catch_up), Some(mirror)) = (waiting, &mut self.mirror) else { return Ok(false) };
+        let Some(mut catch_up) = waiting else { return Ok(false) };
+        match self.row_lines(engine, &mut catch_up) {
+            Ok(lines) => catch_up.lines.insert_str(0, &lines),
+            Err(refusal) => {
+                let (call, problem) = *refusal;
+                self.refuse(&call, &problem.into());
+                self.call_backend();
+                return Ok(false);
+            }
+        }
+        if core::mem::take(&mut catch_up.is_first) {
+            self.backend.must_begin_anew = false;
+        }
+        if core::mem::take(&mut catch_up.is_replacement) {
+            // The engine loses the old events and gets these in the next step, before anybody reads it.
+            self.reload();
+            self.backend.catch_up = Some(catch_up);
+            return Ok(false);
+        }
+        let Some(mirror) = &mut self.mirror else { return Ok(false) };
         let CatchUp { lines, tail, is_poll, stage, .. } = catch_up;
         let before = engine.head();
         match mirror.append_pulled(engine, &lines) {
             Err(MirrorError::Refused { .. }) => {
                 let id = first_missing_id(engine.log(), before, &lines).unwrap_or_default();
                 engine.rewind(before);
-                self.refuse_page(&PageProblem::NotLogged { id }.into());
+                self.refuse("pull", &PageProblem::NotLogged { id }.into());
             }
             Err(error) => return Err(error),
             Ok(()) => {
@@ -244,9 +295,9 @@ impl Client {
         self.confirm_pushed(log);
     }
 
-    /// Reports a faulty page. A program that waits for its first events gets that as an error.
-    fn refuse_page(&mut self, error: &PageError) {
-        let message = ["`pull` of `", self.name_of(0), "`: ", &error.to_string()].concat();
+    /// Reports the faulty result of a call. A program that waits for its first events gets that as an error.
+    pub(super) fn refuse(&mut self, call: &str, error: &PageError) {
+        let message = ["`", call, "` of `", self.name_of(0), "`: ", &error.to_string()].concat();
         if error.has_events() {
             self.backend.refusal = Some(message.clone());
         }
@@ -258,6 +309,8 @@ impl Client {
     }
 
     pub(super) fn retry_pull(&mut self, message: String) {
+        // The other tables are listed again too.
+        self.abort(&is_pull);
         let backend = &mut self.backend;
         backend.pulls.due =
             self.now + self.timeouts.backoff_ms(backend.pulls.failures, MAX_BACKOFF_MS);
@@ -275,6 +328,7 @@ impl Client {
         self.handshake.goal = None;
         let backend = &mut self.backend;
         backend.tail = LogTail::default();
+        backend.rows = RowIndex::default();
         backend.catch_up = None;
         backend.is_live = false;
     }

@@ -34,6 +34,10 @@ pub struct EventPage {
     pub has_more: bool,
     /// A text that changes whenever earlier events do, as after an erasure or a change of permissions.
     pub generation: Option<String>,
+    /// The cursor for the next pull as JSON, if the page has one of its own. Its events then need none.
+    pub(super) cursor: Option<String>,
+    /// True if the backend no longer has the events after the cursor that it was given.
+    pub(super) is_expired: bool,
     /// True if a backend in JavaScript has returned a `bigint` in the content of an event.
     pub(super) has_bigints: bool,
     /// The fields of a mapping that none of its events has.
@@ -58,7 +62,7 @@ pub struct PageError(#[from] PageProblem);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum PageProblem {
-    #[error("expected a page of events in JSON, found `{found}`: {error}")]
+    #[error("expected JSON, found `{found}`: {error}")]
     Json { error: JsonError, found: String },
     #[error("expected a response in UTF-8, found another byte at {offset}")]
     NotUtf8 { offset: usize },
@@ -95,6 +99,26 @@ pub(super) enum PageProblem {
          if it is stored twice, let `pull` return only the first"
     )]
     NotLogged { id: String },
+    #[error("its events have expired, and it has no `start` that returns a state in their place")]
+    Expired,
+    #[error("the events after the cursor of `start` have expired already")]
+    ExpiredAtOnce,
+    #[error("expected {{ cursor, rows: {{ VIEW: […] }} }} or only {{ cursor }}, found `{found}`")]
+    NoState { found: String },
+    #[error("expected a list of all rows, or {{ rows, cursor, hasMore }}, found `{found}`")]
+    NoRows { found: String },
+    #[error("expected a new `cursor` with `hasMore`, from which the other rows can be listed")]
+    CutShort,
+    #[error("expected a table view of this name in `views`, found none")]
+    NoView,
+    #[error("expected a view of `table(…)`, since any other also gets the events of `pull`")]
+    TwoSources,
+    #[error("expected the key `{fields}` in each {place}, found `{found}`")]
+    NoKey { fields: String, place: &'static str, found: String },
+    #[error("expected each `{fields}` once, found `{found}` again")]
+    RepeatedKey { fields: String, found: String },
+    #[error("the row `{row}` does not fit: {error}")]
+    UnfitRow { row: String, error: String },
 }
 
 impl PageError {
@@ -102,7 +126,11 @@ impl PageError {
     pub(super) const fn has_events(&self) -> bool {
         !matches!(
             self.0,
-            PageProblem::NotUtf8 { .. } | PageProblem::Json { .. } | PageProblem::NoEvents { .. }
+            PageProblem::NotUtf8 { .. }
+                | PageProblem::Json { .. }
+                | PageProblem::NoEvents { .. }
+                | PageProblem::NoRows { .. }
+                | PageProblem::NoState { .. }
         )
     }
 }
@@ -122,7 +150,15 @@ impl PageProblem {
 impl EventPage {
     /// Creates a page without a generation.
     pub const fn new(events: Vec<PulledEvent>, has_more: bool) -> Self {
-        Self { events, has_more, generation: None, has_bigints: false, unfound: Vec::new() }
+        Self {
+            events,
+            has_more,
+            generation: None,
+            cursor: None,
+            is_expired: false,
+            has_bigints: false,
+            unfound: Vec::new(),
+        }
     }
 
     /// Sets the generation. When it changes, a follower loads all events anew.
@@ -143,6 +179,10 @@ impl EventPage {
     /// Makes a page with more to come the last of a part. The events of its last command may go on in the next
     /// page, so they are left to that. Returns false if nothing would remain, or only the overlap of a first page.
     pub(super) fn end_between_commands(&mut self, is_first: bool) -> bool {
+        // Its cursor stands for all of its events.
+        if self.cursor.is_some() {
+            return core::mem::take(&mut self.has_more);
+        }
         let [_, .., last] = &self.events[..] else { return false };
         let key = last.key();
         let is_other = |event: &PulledEvent| key.is_none() || event.key() != key;
@@ -180,6 +220,17 @@ impl PulledEvent {
         quote(value, &mut self.json);
         self.json.push('}');
         self
+    }
+}
+
+/// Returns the JSON of a cursor. Null is none.
+pub(super) fn cursor_in(value: Option<Json<'_>>) -> Result<Option<String>, PageProblem> {
+    match value.filter(|it| !it.is_null()) {
+        Some(it) if matches!(it.text().as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]) => {
+            Ok(Some(it.text().into()))
+        }
+        Some(other) => Err(unexpected("a string or a number as `cursor`", other)),
+        None => Ok(None),
     }
 }
 

@@ -8,7 +8,7 @@ use everview_core::command::KEY_ATTRIBUTE;
 use everview_core::json::{Json, JsonProblem, ListItem, read_list};
 use everview_core::{Digest, Mapping, Timestamp};
 
-use super::page::{EventPage, PageError, PageProblem, PulledEvent, excerpt, unexpected};
+use super::page::{EventPage, PageError, PageProblem, PulledEvent, cursor_in, excerpt, unexpected};
 use crate::without_lone_surrogates;
 
 /// The attributes of an event that a mapping can name.
@@ -19,7 +19,8 @@ const ATTRIBUTES: [&str; 8] =
 const FURTHER_ATTRIBUTES: [&str; 3] = ["sequence", "specversion", "datacontenttype"];
 
 /// The members of a page. A backend in JavaScript adds the last if it has returned a `bigint`.
-const PAGE_MEMBERS: [&str; 4] = ["events", "hasMore", "generation", "~bigints"];
+const PAGE_MEMBERS: [&str; 6] =
+    ["events", "hasMore", "generation", "pageCursor", "expired", "~bigints"];
 
 /// The room for the attributes that most events get.
 const ADDED_BYTES: usize = 32;
@@ -59,7 +60,7 @@ impl Default for PageFormat {
     fn default() -> Self {
         let path = |name: &str| vec![name.into()];
         Self {
-            page: PAGE_MEMBERS.map(path),
+            page: PAGE_MEMBERS.map(|name| path(if name == "pageCursor" { "cursor" } else { name })),
             event: ATTRIBUTES.map(path),
             mapped: Vec::new(),
             replaced: 0,
@@ -126,17 +127,24 @@ impl PageFormat {
         let mut unfound = self.mapped.clone();
         unfound.retain(|it| ATTRIBUTES.contains(&it.part));
         let mut problem = None;
-        let rest = read_list(text, &self.page[0], &names, &mut |item| match self
-            .read_event(item, &mut unfound)
-        {
+        let mut cursorless = None;
+        let rest = read_list(text, &self.page[0], &names, &mut |item| match self.read_event(
+            item,
+            &mut unfound,
+            &mut cursorless,
+        ) {
             Ok(event) => events.push(event),
             Err(found) => drop(problem.get_or_insert(found)),
         });
         let not_json = |error| PageProblem::Json { error, found: excerpt(text) };
         let rest = rest.map_err(not_json)?;
         let page = Json::parse(&rest).map_err(not_json)?;
-        let [list, has_more, generation, bigints] =
+        let [list, has_more, generation, cursor, expired, bigints] =
             self.page.each_ref().map(|it| at(Some(page), it));
+        if expired.and_then(Json::as_bool) == Some(true) {
+            return Ok(EventPage { is_expired: true, ..EventPage::new(Vec::new(), false) });
+        }
+        let cursor = cursor_in(cursor.filter(|_| !self.page[3].is_empty()))?;
         let found = || excerpt(text.trim_ascii());
         if !list.is_some_and(|list| list.text().starts_with('[')) {
             return Err(PageProblem::NoEvents {
@@ -144,17 +152,28 @@ impl PageFormat {
                 found: found(),
             });
         }
-        // A page has room for two events, and the first is the overlap.
+        // A page has room for two events, and the first is the overlap, unless the page has a cursor.
+        let overlap = usize::from(cursor.is_none());
         let lacks_flag = self.page[..2].iter().any(Vec::is_empty);
-        let has_more = has_more.and_then(Json::as_bool).or(lacks_flag.then_some(1 < events.len()));
+        let has_more =
+            has_more.and_then(Json::as_bool).or(lacks_flag.then_some(overlap < events.len()));
         let has_more = has_more.ok_or_else(|| {
             let expected = format!("true or false as `{}`", self.field_of("hasMore"));
             PageProblem::Shape { expected, found: found() }
         })?;
-        problem.map_or(Ok(()), Err)?;
+        cursorless.filter(|_| cursor.is_none()).or(problem).map_or(Ok(()), Err)?;
         let generation = generation.filter(|it| !it.is_null());
         let generation = generation.map(|it| it.as_str().unwrap_or(it.text().into()).into());
-        Ok(EventPage { events, has_more, generation, has_bigints: bigints.is_some(), unfound })
+        let has_bigints = bigints.is_some();
+        Ok(EventPage {
+            events,
+            has_more,
+            generation,
+            cursor,
+            is_expired: false,
+            has_bigints,
+            unfound,
+        })
     }
 
     /// Returns the name that a part has in the backend's pages.
@@ -162,10 +181,12 @@ impl PageFormat {
         self.mapped.iter().find(|it| it.part == part).map_or(part, |it| &it.field)
     }
 
+    /// Notes the first event without a cursor in `cursorless`. That is an error unless its page has one.
     fn read_event(
         &self,
         item: &ListItem<'_>,
         unfound: &mut Vec<MappedField>,
+        cursorless: &mut Option<PageProblem>,
     ) -> Result<PulledEvent, PageProblem> {
         let mut found = [None; ATTRIBUTES.len() + FURTHER_ATTRIBUTES.len()];
         found.copy_from_slice(&item.found[..ATTRIBUTES.len() + FURTHER_ATTRIBUTES.len()]);
@@ -177,9 +198,14 @@ impl PageFormat {
                 };
                 if value.is_some() {
                     unfound.retain(|it| it.part != part);
-                } else if matches!(part, "id" | "cursor" | "type") {
+                } else if matches!(part, "id" | "type") || part == "cursor" && cursorless.is_none()
+                {
                     let expected = format!("`{}` as the {part} of an event", self.field_of(part));
-                    return Err(PageProblem::Shape { expected, found: excerpt(item.json.text()) });
+                    let problem = PageProblem::Shape { expected, found: excerpt(item.json.text()) };
+                    if part != "cursor" {
+                        return Err(problem);
+                    }
+                    *cursorless = Some(problem);
                 }
             }
         }
@@ -196,10 +222,13 @@ impl PageFormat {
             version,
             content_type,
         ] = found.map(|value| value.map(Json::text));
-        let cursor =
-            cursor
-                .filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]))
-                .ok_or_else(|| unexpected("an event with an `id` and a `cursor`", item.json))?;
+        let unnamed = || unexpected("an event with an `id` and a `cursor`", item.json);
+        let cursor = cursor.filter(|it| matches!(it.as_bytes(), [b'"' | b'0'..=b'9' | b'-', ..]));
+        if cursor.is_none() {
+            cursorless.get_or_insert_with(unnamed);
+        }
+        // Errors name an event by its cursor.
+        let cursor = cursor.or(id).ok_or_else(unnamed)?;
         let is_plain = id.is_some_and(is_name)
             && event_type.is_some_and(is_name)
             && source.is_none_or(is_name)

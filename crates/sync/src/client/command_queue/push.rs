@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Command, Log, Outcome, Position};
 
+use super::adoption::{LACKS_EARLIER_PART, has_event};
 use super::{CommandQueue, QueuedCommand};
 use crate::client::backend::logged_outcome;
 use crate::client::{Client, ClientOutput, PushOutcome};
@@ -13,6 +14,19 @@ impl CommandQueue {
     pub(in crate::client) fn note_catch_up(&mut self) {
         for queued in &mut self.all {
             queued.precedes_catch_up = queued.accepted.is_some();
+        }
+    }
+
+    /// Returns true if a command is on its way, and no push of it has failed.
+    pub(in crate::client) fn is_pushing(&self) -> bool {
+        self.failures == 0
+            && self.current().is_some_and(|it| it.command.is_some() && it.awaited_event.is_none())
+    }
+
+    /// Notes that so many earlier events have left the log.
+    pub(in crate::client) fn note_removal(&mut self, count: u64) {
+        for position in self.all.iter_mut().filter_map(|queued| queued.pushed_after.as_mut()) {
+            *position = Position::new(position.get().saturating_sub(count));
         }
     }
 
@@ -53,6 +67,10 @@ impl Client {
         let position = self.backend.is_live.then(|| self.position());
         let current = self.queue.all.iter_mut().find(|queued| queued.accepted.is_none());
         let queued = current.filter(|_| is_due)?;
+        if queued.awaited_event.is_some() {
+            self.backend.is_requested = true;
+            return None;
+        }
         queued.pushed_after = queued.pushed_after.or(position);
         Some((queued.ticket, queued.command.clone()?))
     }
@@ -82,6 +100,12 @@ impl Client {
                 Some(outcome) => self.decide_at(at, outcome),
                 None => at += 1,
             }
+        }
+        while self.backend.is_live
+            && let Some(first) = self.queue.all.front_mut()
+            && first.awaited_event.take().is_some_and(|id| !has_event(log, &id))
+        {
+            self.decide_at(0, Outcome::Rejected(LACKS_EARLIER_PART.into()));
         }
         if current != self.queue.current().map(|it| it.ticket) {
             self.begin_next();

@@ -164,7 +164,7 @@ fn a_faulty_page_is_explained_and_changes_nothing() {
     let ending =
         |last: String| page(&[event(2), with(&event(3), r#""commandKey":"k1""#), last], false);
     for (faulty, problem) in [
-        ("<html>Bad gateway".into(), "in JSON, found `<html>Bad gateway`"),
+        ("<html>Bad gateway".into(), "expected JSON, found `<html>Bad gateway`"),
         (r#"{"error":"down"}"#.into(), r#"the list `events`, found `{"error":"down"}`"#),
         (r#"{"events":[]}"#.into(), "`hasMore`"),
         (ending("7".into()), "a `cursor`, found `7`"),
@@ -429,7 +429,7 @@ fn a_stored_head_of_version_1_resumes_with_an_overlap() {
     let mut first = Tab::live();
     assert_eq!(first.client.kept().unwrap().head, HEAD.replace("}}", r#","integers":"exact"}}"#));
     let events = [first.client.kept_events(&first.engine, 0..2).unwrap()];
-    assert!(!Tab::new(0).client.resume(&HEAD.replace("version\":1", "version\":2"), &events));
+    assert!(!Tab::new(0).client.resume(&HEAD.replace("version\":1", "version\":3"), &events));
 
     let mut tab = Tab::new(0);
     assert!(tab.client.resume(HEAD, &events));

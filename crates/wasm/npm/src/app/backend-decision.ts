@@ -57,7 +57,7 @@ type TypedEvent<Module> = Module extends { events: infer Events extends object }
   : EventToStore;
 
 /** The events to store, or the reason for which no repeat of the command can succeed. */
-export type Decision<Module = unknown> = { events: TypedEvent<Module>[] } | { rejected: string };
+export type Decision<Module = unknown> = { events: TypedEvent<Module>[] } | { rejected: string; details?: unknown };
 
 /** The context of a decider in an application. */
 export type RuleContext = DecideContext & { rows(view: string, range: RowRange): AnyRow[] };

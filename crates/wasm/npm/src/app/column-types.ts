@@ -2,6 +2,7 @@
 
 import type { Cell } from "../exports.js";
 import type { Projection } from "./projection.js";
+import type { Table } from "./table.js";
 import type { AnyRow, Each, Flat, IsPath, LastField, RowsOf, Trimmed } from "./typing.js";
 
 /** The rows of views. `Events` has the data of each type of event. */
@@ -194,7 +195,7 @@ type SourceOf<From, Views, Events> = From extends `${infer Name} ${infer Rest}`
 
 /** SQL reads the cells of a projection, and not its states. */
 type SourceRow<Views, Events, Name> = Name extends keyof Views
-  ? Views[Name] extends Projection<infer Row>
+  ? Views[Name] extends Projection<infer Row> | Table<infer Row>
     ? { [Column in keyof Row]-?: AsCell<Row[Column]> }
     : TypedRow<Views, Events, Name>
   : AnyRow;

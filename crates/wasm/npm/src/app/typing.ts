@@ -8,6 +8,7 @@ import type { TypedRows } from "./column-types.js";
 import type { Projection } from "./projection.js";
 import type { WithTables } from "./source-tables.js";
 import type { StrictTypes } from "./strict.js";
+import type { Table } from "./table.js";
 
 /** The rows of an application's views and the data of its commands, by their names. `any` allows every name. */
 export interface AppTypes {
@@ -91,7 +92,9 @@ type RowWith<View, Key, Others> = string extends Key | Others
           : NonNullable<CellOf<View, Column>>;
     }>;
 
-type RowOfView<View> = [IsAny<View>, View] extends [false, Projection<infer Row>] ? Row : RowOfTable<View>;
+type RowOfView<View> = [IsAny<View>, View] extends [false, Projection<infer Row> | Table<infer Row>]
+  ? Row
+  : RowOfTable<View>;
 
 type RowOfTable<View> = View extends { key: readonly (infer Key)[]; columns: readonly (infer Column)[] }
   ? string extends Key | Column
@@ -134,13 +137,18 @@ type ProjectionTypes<Views> = [ProjectionNames<Views>] extends [never]
   ? unknown
   : { sqlColumns: { [Name in ProjectionNames<Views>]: "id" | Each<Views[Name][keyof Views[Name] & "columns"]> } };
 
+/** The checks of an application with schemas for its events. */
+type EventTypes<App> = [IsAny<App>, App] extends [false, { events: infer Events extends object }]
+  ? { eventData: DataOf<Events>; unchecked: Record<never, never> }
+  : unknown;
+
 /**
  * Carries what the compiler checks beyond rows and commands. It goes into `views`, under symbols, which name no view.
  * `TypesOf` thus keeps exactly two members, and generic interfaces can still extend it.
  */
 type WithChecks<Checks> = unknown extends Checks ? unknown : { [checks: symbol]: Checks };
 
-type ChecksOf<Types> = Types extends { views: infer Views }
+export type ChecksOf<Types> = Types extends { views: infer Views }
   ? [IsAny<Views>, symbol] extends [false, keyof Views]
     ? Views[symbol & keyof Views]
     : unknown
@@ -152,7 +160,9 @@ export type TypesOf<App> = {
     ? TypedRows<WithTables<Views, TablesOf<App>>, DataOf<Events>>
     : RowsOf<WithTables<App extends { views: infer Views } ? Views : undefined, TablesOf<App>>>) &
     WithChecks<
-      StrictTypes<App> & (App extends { views: infer Views extends object } ? ProjectionTypes<Views> : unknown)
+      StrictTypes<App> &
+        EventTypes<App> &
+        (App extends { views: infer Views extends object } ? ProjectionTypes<Views> : unknown)
     >;
   commands: DataOf<App extends { commands: infer Commands } ? Commands : undefined>;
 };

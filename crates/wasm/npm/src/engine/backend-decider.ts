@@ -7,6 +7,7 @@ import type { DecideOptions, Decision, EventToStore, RuleContext, StoredEvent } 
 import { commandChecker, decidersOf } from "../app/deciders.js";
 import { withDerivedVersions } from "../app/derived-versions.js";
 import { dataJson, parseExact } from "../app/exact-json.js";
+import { detailsOf } from "../app/rejection.js";
 import { refusal } from "../app/schema.js";
 import { versionedTypes } from "../app/versions.js";
 import type { App } from "../app.js";
@@ -51,7 +52,7 @@ export async function decideCommand(app: App, sent: unknown, options: DecideOpti
       return predict(engine, { ...command, key: OWN_KEY }, time);
     });
     if (outcome.status === "undecided") throw coded("command-undecided", outcome.error, exceptions[0]);
-    if (outcome.status === "rejected") return { rejected: outcome.reason };
+    if (outcome.status === "rejected") return { rejected: outcome.reason, ...detailsOf(outcome) };
     const sender = reads.user && { everviewuser: reads.user.id };
     const own = { time: time.toISOString(), commandKey: command.key, ...sender };
     return { events: outcome.positions.flatMap((position) => eventAt(engine, position, own)) };

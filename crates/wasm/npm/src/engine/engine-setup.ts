@@ -23,6 +23,7 @@ export class EngineSetup {
     [this.definitions, this.#deciders] = definitions.imported
       ? withImported(definitions, app)
       : [definitions, deciders];
+    this.states.hasStates = definitions.hasTables === true;
     this.states.arePosted = definitions.imported !== undefined;
     installExactData();
   }

@@ -21,6 +21,7 @@ export function bytesOf(part: InputPart): Uint8Array {
 export class InputReader {
   /** True if the program wants the readable records even if others are refused. */
   readonly skipsRefused: boolean;
+  readonly undo: AddOptions["undo"];
   /** True once it has held bytes. The events of a program arrive as text. */
   isFile = false;
   #engine: HostedEngine;
@@ -33,12 +34,13 @@ export class InputReader {
   /** Only an input of `add` has a `log`. The events of a `local` one may meet those of another device. */
   constructor(engine: HostedEngine, form: InputForm, log?: "local" | "memory") {
     this.#engine = engine;
-    const { skipRefused, order, encoding, ...options }: AddOptions = (form !== "plain" && form) || {};
+    const { skipRefused, order, encoding, undo, ...options }: AddOptions = (form !== "plain" && form) || {};
     const { mapping, name } = options;
     if (order !== undefined && order !== "time" && order !== "file") {
       throw coded("argument-invalid", `expected "time" or "file" for \`order\`, found "${order}"`);
     }
     if (encoding !== undefined) this.#decoder = new InputDecoder(encoding);
+    this.undo = undo;
     this.skipsRefused = skipRefused === true;
     this.#reader = form === "plain" ? plainReader() : new Reader(options);
     if (log && order !== "file") orderInput(this.#reader, order === "time");

@@ -6,7 +6,8 @@
 // An index is never reused, not even by the next engine of a host. So rows with equal cells have the same state.
 
 import type { RuleContext } from "../app/backend-decision.js";
-import { isProjection, type Projection } from "../app/projection.js";
+import { parseExact } from "../app/exact-json.js";
+import { isProjection, type Projection, type Reducer } from "../app/projection.js";
 import type { AnyRow } from "../app/typing.js";
 import type { ContextDecider, Projector } from "../exports.js";
 import { type Change, hasStates, STATE_INDEX } from "../messages/change.js";
@@ -14,6 +15,16 @@ import { hasFields } from "../messages/share-value.js";
 import { FrozenReducer } from "./frozen-state.js";
 import { cellText, type EventBatch, eventAt, eventCount, type PlainEvent } from "./projection-batch.js";
 import { type StateOrigin, StateStore } from "./state-store.js";
+
+/** The beginning of the type of an event that brings a row. `core/src/log/rows.rs` describes its data. */
+export const ROW_TYPE = "everview.rows.";
+
+interface RowData {
+  key: [RowId];
+  row?: object;
+  set?: object;
+  mayInsert?: true;
+}
 
 /** The result of an event that changes no row. */
 const UNCHANGED = "[]";
@@ -35,6 +46,8 @@ interface BatchKey {
 interface RunningView {
   view: Projection;
   reducer: FrozenReducer;
+  /** Folds the events that bring rows. */
+  rowReducer: FrozenReducer;
   /** The index of the latest state that was made for each row, if that is a large one. A rollback may have left it. */
   latest: Map<string, number>;
 }
@@ -45,7 +58,8 @@ type RowId = string | number | bigint;
 export class ProjectionStates {
   /** True in a worker, whose rows reach the page as copies. */
   arePosted = false;
-  #hasProjections = false;
+  /** True if a view has whole objects as its rows. */
+  hasStates = false;
   #states = new StateStore();
   /** The index of the first state of the batch that is folded. */
   #batchStart = 0;
@@ -53,16 +67,17 @@ export class ProjectionStates {
   /** Returns a function view as an engine takes it. `projector.js` calls `~run` in place of its own loop. */
   projectorOf(view: Projector): Projector {
     if (!isProjection(view)) return view;
-    this.#hasProjections = true;
+    this.hasStates = true;
     const { key, columns, events, project } = view;
-    const run = this.#run.bind(this, { view, reducer: new FrozenReducer(view["~reducer"]), latest: new Map() });
+    const [reducer, rowReducer] = [view["~reducer"], rowReducerOf(view["~reducer"])].map((it) => new FrozenReducer(it));
+    const run = this.#run.bind(this, { view, reducer, rowReducer, latest: new Map() });
     const projector = { key, columns: [...columns, STATE_INDEX], events, project, "~run": run };
     return projector;
   }
 
   /** Returns a decider whose `row` and `rows` give states. Call it after `projectorOf`. */
   deciderOf(decider: ContextDecider): ContextDecider {
-    if (!this.#hasProjections) return decider;
+    if (!this.hasStates) return decider;
     const functions = Object.entries(decider?.decide ?? {});
     // The engine says what is wrong with a decider.
     if (functions.length === 0 || functions.some(([, run]) => typeof run !== "function")) return decider;
@@ -96,6 +111,8 @@ export class ProjectionStates {
   }
 
   #withId(id: unknown, index: unknown): object {
+    // The cell of a `table` has the row itself.
+    if (typeof index === "string") return parseExact(index) as object;
     const fields = fieldsOf(this.stateAt(index));
     return Object.setPrototypeOf({ ...fields, id: fields.id ?? id }, Object.getPrototypeOf(fields));
   }
@@ -128,10 +145,12 @@ export class ProjectionStates {
       const { subject } = event;
       if (heldStreams.has(subject)) return UNCHANGED;
       try {
-        const key = keyOf(running.view, event);
+        const isRow = event.type.startsWith(ROW_TYPE);
+        const key = isRow ? (event as PlainEvent & { data: RowData }).data.key[0] : keyOf(running.view, event);
+        const reducer = isRow ? running.rowReducer : running.reducer;
         return key === undefined
           ? UNCHANGED
-          : this.#apply(running, rowWith(key), event, repeaterOf(running.reducer, batch, at));
+          : this.#apply(running, reducer, rowWith(key), event, repeaterOf(reducer, batch, at));
       } catch (error) {
         heldStreams.add(subject);
         return JSON.stringify(messageOf(error));
@@ -141,8 +160,14 @@ export class ProjectionStates {
   }
 
   /** Folds an event into its row, and returns the change. After an exception, the row is as it was. */
-  #apply(running: RunningView, { keyText, row }: BatchKey, event: PlainEvent, repeat: StateOrigin["repeat"]): string {
-    const { view, reducer, latest } = running;
+  #apply(
+    running: RunningView,
+    reducer: FrozenReducer,
+    { keyText, row }: BatchKey,
+    event: PlainEvent,
+    repeat: StateOrigin["repeat"],
+  ): string {
+    const { view, latest } = running;
     const { state, size } = reducer.next(row.state, event, this.arePosted ? checkPostable : undefined);
     if (Object.is(state, row.state)) return UNCHANGED;
     let cells = "null";
@@ -171,6 +196,19 @@ export class ProjectionStates {
 /** The event is read anew, since the reducer may have changed its first copy. As a closure in `#run`, this would retain states. */
 function repeaterOf(reducer: FrozenReducer, batch: EventBatch, at: number): StateOrigin["repeat"] {
   return (before) => reducer.repeat(before, eventAt(batch, at));
+}
+
+/** Returns the reducer that makes states of a backend's rows. It undoes what `fieldsOf` does to a number or a list. */
+function rowReducerOf({ key, initial }: Reducer): Reducer {
+  const evolve = (state: unknown, event: object) => {
+    const { row, set, mayInsert } = (event as { data: RowData }).data;
+    if (!row && !set) return null;
+    if (set && state === null && !mayInsert) return state;
+    const fields: Record<string, unknown> = { ...(set && fieldsOf(state ?? initial?.() ?? {})), ...(row ?? set) };
+    const isValue = "value" in fields && Object.keys(fields).every((name) => name === "id" || name === "value");
+    return isValue && !hasFields(initial?.()) ? fields.value : fields;
+  };
+  return { key, evolve, initial: undefined };
 }
 
 export function fieldsOf(state: unknown): Record<string, unknown> {

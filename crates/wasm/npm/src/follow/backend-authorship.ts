@@ -9,7 +9,9 @@ export function backendAuthorship(connection: Connection): () => Authorship | un
   return () => {
     const { engine, state, details } = connection;
     if (!state || connection.isLoading) return undefined;
-    const { status, reloads = 0 } = state;
+    const { status } = state;
+    // Positions change too when old rows fold into the state.
+    const reloads = (state.reloads ?? 0) + state.rewinds;
     if (caughtUp?.reloads !== reloads) caughtUp = undefined;
     if (status === "live" && !details?.lacksLatest) caughtUp ??= { reloads, position: engine.confirmed };
     const historyEnd = caughtUp?.position ?? engine.confirmed;

@@ -2,6 +2,9 @@
 // turns their results into the follower's inputs.
 
 import { parseExact } from "../app/exact-json.js";
+import { isProjection } from "../app/projection.js";
+import type { Definitions } from "../definitions.js";
+import type { Projector } from "../exports.js";
 import type { PushLock } from "../keep/push-lock.js";
 import type { BackendCall, BackendRequest, BackendResponse, BackendSettings } from "../messages/backend.js";
 import type { BackendTransport, CommandSender, FollowerRequest } from "./connection-options.js";
@@ -12,16 +15,30 @@ function cursorOf(json: string | undefined): string | number | undefined {
   return typeof cursor === "bigint" ? String(cursor) : cursor;
 }
 
-/** `pull`, `push` and `listen` throw if the page's function does, and when their request is aborted. */
+/** Returns a text that changes with the functions of a view, since a stored state may not fit other ones. */
+function codeOf(view: Projector): string {
+  return String(isProjection(view) ? Object.values(view["~reducer"]) : [view.project, Object.entries(view.on ?? {})]);
+}
+
+/** Its calls throw if the page's function does, and when their request is aborted. */
 export class BackendProxy implements BackendTransport {
   #settings: BackendSettings;
+  /** The JSON of its shape, with the code of the views that are functions. */
+  readonly shape: string;
   #lock: PushLock | undefined;
   #changed: () => void;
   #unsent: BackendRequest[] = [];
   #receivers = new Map<number, (response: BackendResponse) => void>();
 
-  constructor(settings: BackendSettings, lock: PushLock | undefined, changed: () => void) {
+  constructor(
+    settings: BackendSettings,
+    functions: Definitions["projectors"],
+    lock: PushLock | undefined,
+    changed: () => void,
+  ) {
     this.#settings = settings;
+    const codes = settings.shape.hasStart ? functions.map(([name, view]) => [name, codeOf(view)]) : [];
+    this.shape = JSON.stringify({ ...settings.shape, functions: Object.fromEntries(codes) });
     this.#lock = lock;
     this.#changed = changed;
   }
@@ -46,6 +63,15 @@ export class BackendProxy implements BackendTransport {
   async pull(request: FollowerRequest, after: string | undefined): Promise<void> {
     const { page = new Uint8Array() } = await this.#call(request, { kind: "pull", after: cursorOf(after) });
     request.pulled(page, this.#settings.mapping);
+  }
+
+  async start(request: FollowerRequest): Promise<void> {
+    request.listed((await this.#call(request, { kind: "start" })).page ?? new Uint8Array());
+  }
+
+  async list(request: FollowerRequest, table: string, after: string | undefined): Promise<void> {
+    const { page = new Uint8Array() } = await this.#call(request, { kind: "list", table, after: cursorOf(after) });
+    request.listed(page);
   }
 
   async push(request: FollowerRequest, sender: CommandSender): Promise<void> {

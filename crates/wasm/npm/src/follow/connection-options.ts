@@ -47,6 +47,10 @@ export interface Keeping {
 /** The calls of a backend. Each rejects if it fails. */
 export interface BackendTransport {
   readonly pollMs: number | undefined;
+  /** The JSON that tells the follower which calls it has. */
+  readonly shape: string;
+  start(request: FollowerRequest): Promise<void>;
+  list(request: FollowerRequest, table: string, after: string | undefined): Promise<void>;
   pull(request: FollowerRequest, after: string | undefined): Promise<void>;
   listen(request: FollowerRequest, after: string | undefined): Promise<void>;
   push(request: FollowerRequest, sender: CommandSender): Promise<void>;
@@ -57,6 +61,7 @@ export interface FollowerRequest {
   number: number;
   signal: AbortSignal;
   pulled(page: Uint8Array, mapping: string | undefined): void;
+  listed(json: Uint8Array): void;
   sent(): void;
   pushed(rejection: string | undefined): void;
   changed(): void;

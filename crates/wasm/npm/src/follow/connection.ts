@@ -112,7 +112,7 @@ export class Connection {
   /** Returns false if the stored log cannot be used. */
   #begin(follower: Follower, stored: StoredLog | undefined): boolean {
     const { addresses, app, hasViews, start, messages, backend, keeping } = this.#options;
-    if (backend) follower.followBackend(performance.now(), addresses[0], backend.pollMs);
+    if (backend) follower.followBackend(performance.now(), addresses[0], backend.pollMs, backend.shape);
     else follower.followNodes(performance.now(), addresses, app, hasViews, start === "snapshot", Boolean(messages));
     const [head, blocks = [], tables] = stored ?? [];
     return !keeping || follower.keep(this.engine, head, blocks, tables?.bytes, tables?.blocks ?? 0);
@@ -147,6 +147,11 @@ export class Connection {
   findPanic(): string | undefined {
     if (lastPanic() !== undefined) this.#step(tick);
     return this.#panic;
+  }
+
+  /** Notes that the engine has other views, for which a backend's state may lack rows. */
+  noteViews(): void {
+    this.#step(tick);
   }
 
   /** Takes no events until `release`. */
@@ -309,6 +314,14 @@ export class Connection {
       case "pull":
       case "listen":
         void requests?.callBackend(output.request, (backend, request) => backend[output.kind](request, output.after));
+        break;
+      case "start":
+        void requests?.callBackend(output.request, (backend, request) => backend.start(request));
+        break;
+      case "list":
+        void requests?.callBackend(output.request, (backend, request) =>
+          backend.list(request, output.table, output.after),
+        );
         break;
       case "push": {
         const sender = this.#senders.byTicket.get(output.ticket);

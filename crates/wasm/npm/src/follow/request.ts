@@ -88,6 +88,7 @@ export class Requests {
       signal,
       pulled: (page, mapping) =>
         step((follower, engine, now) => follower.receivePage(engine, now, number, page, mapping)),
+      listed: (json) => step((follower, engine, now) => follower.receiveRows(engine, now, number, json)),
       sent: () => step((follower, engine, now) => follower.noteSent(engine, now, number)),
       pushed: (rejection) => step((follower, engine, now) => follower.notePushed(engine, now, number, rejection)),
       changed: () => step((follower, engine, now) => follower.noteChanged(engine, now)),

@@ -43,8 +43,10 @@ export interface EngineMode extends Partial<ServerLink> {
   openInput(form: InputForm): OpenInput;
   send(command: Submitted, wait: Wait): Promise<Outcome>;
   /** Shows a command that the program posts itself. Returns why it is rejected, if that is certain. */
-  showPosted(command: Command, expected: string | undefined): string | undefined;
+  showPosted(command: Command, expected: string | undefined): Outcome | undefined;
   withdraw(key: string): Promise<boolean>;
+  /** Returns the confirmed events, in chunks of NDJSON, unless they are those of an Everview server. */
+  export?(): Promise<Uint8Array[]> | undefined;
   notePersistence?(isPersistent: boolean): void;
   /** Ends this mode before `follow`. Returns one with its rows, which show until the next server is found. */
   leave(): StandIn;
@@ -80,7 +82,6 @@ export interface StandIn extends EngineMode {
 export interface UndoHistory {
   undo(): Promise<boolean>;
   redo(): Promise<boolean>;
-  export(): Promise<Uint8Array[]>;
 }
 
 /** The parts of a host that outlast its modes. */

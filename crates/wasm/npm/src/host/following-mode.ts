@@ -6,6 +6,7 @@
 
 import { coded } from "../border.js";
 import { forgetUser, predictedRejections, setUser, showPosted } from "../engine/bindings.js";
+import { confirmedChunks } from "../engine/export.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import { SseReader } from "../engine/sse-reader.js";
 import type { Command, Outcome } from "../exports.js";
@@ -46,7 +47,14 @@ export class FollowingMode implements EngineMode, ServerLink {
     this.#context = context;
     this.#server = server;
     this.#standIn = standIn;
-    this.#backend = backend && new BackendProxy(backend, context.offline.pushLock(backend.name), context.tell);
+    this.#backend =
+      backend &&
+      new BackendProxy(
+        backend,
+        context.setup.definitions.projectors,
+        context.offline.pushLock(backend.name),
+        context.tell,
+      );
     forgetUser(standIn.engine);
     this.#connection = new Connection(context.setup.newEngine());
     // A node names the user itself.
@@ -154,6 +162,11 @@ export class FollowingMode implements EngineMode, ServerLink {
     this.#headStart?.end();
     this.#connection.loadPast();
     if (this.isOpening && this.#standIn) this.#connection.engine.define(text);
+    if (this.#backend) this.#connection.noteViews();
+  }
+
+  export(): Promise<Uint8Array[]> | undefined {
+    return this.#backend && Promise.resolve(confirmedChunks(this.logEngine));
   }
 
   openInput(form: InputForm): OpenInput {
@@ -165,7 +178,7 @@ export class FollowingMode implements EngineMode, ServerLink {
     return this.#context.offline.send(command, wait);
   }
 
-  showPosted(command: Command, expected: string | undefined): string | undefined {
+  showPosted(command: Command, expected: string | undefined): Outcome | undefined {
     const rejection = showPosted(this.logEngine, command, expected);
     return rejection === undefined || this.#mayLackEvents() ? undefined : rejection;
   }

@@ -8,6 +8,7 @@ import {
   appNotices,
   type CommandStage,
   definitionsText,
+  earliestPosition,
   eventLines,
   notePosted,
   quarantineNotices,
@@ -16,11 +17,12 @@ import {
 import { EngineSetup } from "../engine/engine-setup.js";
 import { type InquirySource, inquiries } from "../engine/inquiries.js";
 import { PastBuilder } from "../engine/past-builder.js";
+import { ROW_TYPE } from "../engine/projection.js";
 import { LaterEvents } from "../engine/releases/later-events.js";
 import type { AtTime, Cell, Command, ContextDecider, Outcome } from "../exports.js";
 import { OfflineSync } from "../keep/offline-sync.js";
 import type { BackendResponse, BackendSettings } from "../messages/backend.js";
-import type { HostCalls, LogExcerpt, PageChange } from "../messages/calls.js";
+import type { HostCalls, LogExcerpt, PageChange, SealedLog } from "../messages/calls.js";
 import type { InputForm, InputPart, OpenInput } from "../messages/input.js";
 import type { Inquiries } from "../messages/inquiries.js";
 import type { Keep } from "../messages/keep-option.js";
@@ -31,6 +33,7 @@ import { CALL_NEEDS, type CallNeeds } from "./call-needs.js";
 import { CallWaits } from "./call-waits.js";
 import { type EngineMode, type ModeContext, type ModeStatus, type UndoHistory, WITHOUT_SERVER } from "./engine-mode.js";
 import { FollowingMode } from "./following-mode.js";
+import { sealLog } from "./guest-log.js";
 import { LocalMode } from "./local-mode.js";
 import { PlainMode } from "./plain-mode.js";
 import { QueryAnswers } from "./query-answers.js";
@@ -56,7 +59,12 @@ export class Host implements HostCalls {
   /** The problem, once a panic has made the engine unusable. */
   #panic: string | undefined;
   /** What the page was told with the last rows. News without rows repeats it. */
-  #toldLog: Pick<News, "position" | "head" | "confirmed" | "laterViews"> = { position: 0, head: 0, confirmed: 0 };
+  #toldLog: Pick<News, "position" | "head" | "earliest" | "confirmed" | "laterViews"> = {
+    position: 0,
+    head: 0,
+    earliest: 0,
+    confirmed: 0,
+  };
   #toldStatus: ModeStatus = WITHOUT_SERVER;
 
   /** `tell` has news sent to the page soon. */
@@ -195,14 +203,20 @@ export class Host implements HostCalls {
   }
 
   export(): Promise<Uint8Array[]> {
-    return this.#history.export();
+    const chunks = this.#mode.export?.();
+    if (!chunks) throw coded("not-local", "expected `local: true` or a backend of your own for `export`");
+    return chunks;
+  }
+
+  sealLog(keep: Keep, isSealed: boolean): Promise<SealedLog> {
+    return sealLog(keep, isSealed);
   }
 
   ignored(): string[] {
     const { logEngine: engine, refusals } = this.#mode;
     const { setup, queries } = this.#context;
     // A node writes its audit into every log with logins, and few applications read it.
-    const unread = engine.ignoredTypes().filter((type) => !type.startsWith("everview."));
+    const unread = engine.ignoredTypes().filter((type) => !type.startsWith("everview.") || type.startsWith(ROW_TYPE));
     return [
       ...ruleExceptions(engine),
       ...quarantineNotices(engine),
@@ -219,11 +233,14 @@ export class Host implements HostCalls {
   }
 
   seek(position: number): void {
-    this.#mode.engine.seek(position);
+    const { engine } = this.#mode;
+    engine.seek(Math.max(position, earliestPosition(engine)));
   }
 
   atTime(time: string): AtTime {
-    return this.#mode.engine.atTime(time);
+    const { engine } = this.#mode;
+    const at = engine.atTime(time);
+    return { ...at, position: Math.max(at.position, earliestPosition(engine)) };
   }
 
   read(number: number, part: InputPart, form: InputForm): void {
@@ -245,7 +262,7 @@ export class Host implements HostCalls {
     return this.#waits.during(wait, (signal) => this.#mode.send(submitted, { signal, login }));
   }
 
-  show(command: Command, expected: string | undefined): string | undefined {
+  show(command: Command, expected: string | undefined): Outcome | undefined {
     const rejection = this.#mode.showPosted(command, expected);
     if (rejection === undefined) this.#context.offline.outbox.list(command);
     return rejection;
@@ -343,15 +360,17 @@ export class Host implements HostCalls {
     const mode = this.#mode;
     const { pacer, queries, later } = this.#context;
     const { position, head, confirmed } = mode.engine;
+    const earliest = earliestPosition(mode.engine);
     const changes = pacer.answer(() => queries.changes(mode));
     const keeping = mode.offlineNews();
     const status = mode.status();
-    this.#toldLog = { position, head, confirmed, laterViews: later.views };
+    this.#toldLog = { position, head, earliest, confirmed, laterViews: later.views };
     this.#toldStatus = status;
     // Spreading these two would cost a single event more than folding it does.
     return {
       position,
       head,
+      earliest,
       confirmed,
       laterViews: later.views,
       serverPosition: status.serverPosition,

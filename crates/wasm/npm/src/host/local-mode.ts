@@ -78,6 +78,10 @@ export class LocalMode implements EngineMode {
     return this.#log.withdraw(key);
   }
 
+  export(): Promise<Uint8Array[]> {
+    return this.#log.export();
+  }
+
   notePersistence(isPersistent: boolean): void {
     this.#log.notePersistence(isPersistent);
   }
@@ -87,7 +91,7 @@ export class LocalMode implements EngineMode {
   }
 
   close(): void {
-    this.#log.close();
+    void this.#log.close();
     this.engine.free();
   }
 }

@@ -95,7 +95,7 @@ export class PlainMode implements StandIn {
     return this.#context.offline.send(command, wait);
   }
 
-  showPosted(command: Command, expected: string | undefined): string | undefined {
+  showPosted(command: Command, expected: string | undefined): Outcome | undefined {
     return showPosted(this.engine, command, expected);
   }
 

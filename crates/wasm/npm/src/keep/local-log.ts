@@ -7,7 +7,8 @@
 // and reload a log that differs. Here a failed write must throw, and no other copy exists.
 
 import { coded } from "../border.js";
-import { eventLines } from "../engine/bindings.js";
+import type { LocalSteps } from "../engine/bindings.js";
+import { confirmedChunks } from "../engine/export.js";
 import type { HostedEngine } from "../engine/hosted-engine.js";
 import { InputReader } from "../engine/input-reader.js";
 import { BlockedStreams } from "../engine/releases/blocked-streams.js";
@@ -16,13 +17,11 @@ import type { Outcome } from "../exports.js";
 import type { InputForm, InputPart } from "../messages/input.js";
 import type { Keep } from "../messages/keep-option.js";
 import type { Added } from "../messages/news.js";
-import type { OfflineState, PendingCommand, Submitted } from "../messages/offline-state.js";
+import type { OfflineState, PendingCommand, Submitted, UndoOption } from "../messages/offline-state.js";
 import { LogReplica } from "./local-log/replica.js";
 import { type LogStore, memoryLogStore, openLogStore } from "./local-log/store.js";
 import { type Draft, LogWriter } from "./local-log/writer.js";
 import { shownOf, withdrawnError } from "./stored-commands.js";
-
-const EXPORT_CHUNK_EVENTS = 4_096;
 
 interface WaitingCommand {
   shown: PendingCommand;
@@ -64,12 +63,13 @@ export class LocalLog {
     this.#use(this.#replicaOf(memoryLogStore()));
   }
 
-  /** Reads the log in a user's storage, and writes there from now on. `release` is the digest of the application. */
-  keep(keep: Keep, release: string): Promise<void> {
+  /** Reads the log in a user's storage, and writes there from now on. `release` is the digest of the application, if it writes events. */
+  keep(keep: Keep, release: string | undefined): Promise<void> {
     const writer = this.#writer;
     return writer.enqueue(async () => {
       const store = await openLogStore(keep, { changed: () => writer.pullSoon(), ended: (error) => writer.end(error) });
-      const number = await store.releaseNumber(release).catch((error) => {
+      const numbering = release === undefined ? undefined : store.releaseNumber(release);
+      const number = await numbering?.catch((error) => {
         store.close();
         throw error;
       });
@@ -100,8 +100,8 @@ export class LocalLog {
       storage: this.#isStored ? { status, problem, held: 0, isPersistent: this.#isPersistent } : undefined,
       unsent: 0,
       removals: 0,
-      canUndo: !failure && steps.canUndo,
-      canRedo: !failure && steps.nextRedo !== undefined,
+      canUndo: !failure && steps.canUndo(this.#engine),
+      canRedo: !failure && steps.nextRedo.length > 0,
     };
   }
 
@@ -120,7 +120,8 @@ export class LocalLog {
     const draft: Draft<Outcome> = (steps) => {
       if (!this.#waiting.has(entry)) throw withdrawnError();
       entry.isDecided = true;
-      const { command, expected, time } = submitted;
+      const { command, expected, time, undo } = submitted;
+      setUndoPart(steps, undo);
       this.#requireKnown(() => [command.stream]);
       const drafted = steps.draftCommand(this.#engine, command, expected, time);
       this.#requireKnown(() => streamsOf(drafted[0]));
@@ -164,22 +165,32 @@ export class LocalLog {
     try {
       reader.hold(part);
       // The events of a file may be of a later release, so a command after it waits for their check.
-      return await this.#writer.write((steps) => reader.draft(steps), { isAlone: reader.isFile });
+      const draft: Draft<Added> = (steps) => {
+        setUndoPart(steps, reader.undo);
+        return reader.draft(steps);
+      };
+      return await this.#writer.write(draft, { isAlone: reader.isFile });
     } finally {
       reader.free();
     }
   }
 
   undo(): Promise<boolean> {
-    return this.#writer.write((steps) => withResult(steps.draftUndo()), { isAlone: true });
+    return this.#writer.write((steps) => withResult(steps.draftUndo(this.#engine)), { isAlone: true });
   }
 
   redo(): Promise<boolean> {
-    let step: string | undefined;
+    let records: string[] = [];
     const prepare = async () => {
-      step = await this.#replica.readNextRedo();
+      records = await this.#replica.readNextRedo();
     };
-    return this.#writer.write((steps) => withResult(steps.draftRedo(step)), { isAlone: true, prepare });
+    return this.#writer.write((steps) => withResult(steps.draftRedo(records)), { isAlone: true, prepare });
+  }
+
+  /** Ends the writes of all tabs, or lets them go on. Resolves to the number of the record that has sealed it. */
+  async seal(isSealed: boolean): Promise<number | undefined> {
+    await this.#writer.write((steps) => withResult(steps.draftSeal(isSealed)), { isAlone: true });
+    return this.#replica.steps.seal;
   }
 
   /** Returns the events of all steps that are not undone, in chunks of NDJSON. */
@@ -187,22 +198,18 @@ export class LocalLog {
     return this.#writer.enqueue(async () => {
       // If the storage has failed, this tab's events may be the last copy.
       await this.#writer.pull();
-      const { confirmed } = this.#engine;
-      const chunks = [];
-      for (let after = 0; after < confirmed; after += EXPORT_CHUNK_EVENTS)
-        chunks.push(eventLines(this.#engine, after, Math.min(after + EXPORT_CHUNK_EVENTS, confirmed)));
-      return chunks;
+      return confirmedChunks(this.#engine);
     });
   }
 
-  /** Starts no more writes. The engine may be freed when this returns. */
-  close(): void {
+  /** Starts no more writes. The engine may be freed when this returns, and the storage is closed when it resolves. */
+  close(): Promise<void> {
     this.#isClosed = true;
     this.#writer.end(coded("closed", "this Everview was closed"));
     this.#waiting.clear();
     for (const input of this.#inputs.keys()) this.dropInput(input);
     this.#replica.close();
-    void this.#writer.enqueue(async () => this.#replica.store.close());
+    return this.#writer.enqueue(async () => this.#replica.store.close());
   }
 
   #replicaOf(store: LogStore, release?: number): LogReplica {
@@ -229,6 +236,10 @@ export class LocalLog {
   #remove(entry: WaitingCommand): void {
     if (this.#waiting.delete(entry)) this.#changed();
   }
+}
+
+function setUndoPart(steps: LocalSteps, undo: UndoOption | undefined): void {
+  steps.setUndoPart(undo !== false, typeof undo === "string" ? undo : undefined);
 }
 
 /** `undo` and `redo` resolve to true if they have a record. */

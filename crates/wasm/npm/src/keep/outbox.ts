@@ -4,6 +4,7 @@
 // A command is written by `CommandRecords`, and only then passed on by the `Dispatcher`. So a row that has shown
 // survives a reload.
 
+import { detailsOf } from "../app/rejection.js";
 import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "../messages/offline-state.js";
@@ -243,7 +244,10 @@ export class Outbox {
       });
       throw entry.isWithdrawn && error.code === "aborted" ? withdrawnError() : error;
     });
-    const failure = outcome.status === "rejected" ? { code: "command-rejected", reason: outcome.reason } : undefined;
+    const failure =
+      outcome.status === "rejected"
+        ? { code: "command-rejected", reason: outcome.reason, ...detailsOf(outcome) }
+        : undefined;
     await this.#settle(entry, failure);
     return outcome;
   }

@@ -25,7 +25,7 @@ export interface StoredCommand extends Submitted {
   login?: string | undefined;
 }
 
-export type CommandFailure = Pick<RejectedCommand, "code" | "reason" | "field" | "issues">;
+export type CommandFailure = Pick<RejectedCommand, "code" | "reason" | "field" | "issues" | "details">;
 
 /** Commands by the names of their records. Damaged ones are undefined. */
 export type StoredCommands = Map<string, (StoredCommand & { failure?: CommandFailure }) | undefined>;

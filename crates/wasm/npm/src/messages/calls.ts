@@ -25,6 +25,14 @@ export interface LogExcerpt {
 }
 
 /** A `wait` is a number that the page chooses, and by which `abort` ends the call. */
+/** A local log that takes no writes. */
+export interface SealedLog {
+  /** The number of the record that has sealed it. */
+  seal: number | undefined;
+  /** Its events as NDJSON. */
+  chunks: Uint8Array[];
+}
+
 export interface HostCalls {
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void;
   keep(keep: Keep, expected: number, isForgotten: boolean): void;
@@ -51,6 +59,8 @@ export interface HostCalls {
   /** Returns the events after a position up to another one. */
   readLog(after: number, last: number): LogExcerpt;
   export(): Promise<Uint8Array[]>;
+  /** Ends the writes to another storage's local log, or lets them go on. */
+  sealLog(keep: Keep, isSealed: boolean): Promise<SealedLog>;
   /** Returns refused messages, event types that no view reads, mistakes in queries and notices, a sentence each. */
   ignored(): string[];
   serverPosition(position: number): number | undefined;
@@ -67,7 +77,7 @@ export interface HostCalls {
   /** Has a command decided. It shows at once, and its login follows with `giveLogin`. */
   send(wait: number, submitted: Submitted): Promise<Outcome>;
   /** Shows a command that the program posts itself. Returns why it is rejected, if that is certain. */
-  show(command: Command, expected: string | undefined): string | undefined;
+  show(command: Command, expected: string | undefined): Outcome | undefined;
   /** Notes that its server has accepted it. Resolves when the views have its events, or show them ahead. */
   accept(wait: number, key: string): Promise<void>;
   refuse(key: string): void;

@@ -23,7 +23,7 @@ export interface Summary {
   readonly doubt?: string | undefined;
 }
 
-/** The last column of a projection in the engine. `sql/state_index.rs` of core has this name too. */
+/** The last column of a projection in the engine. In a `table`, it has the whole row as JSON. `sql/state_index.rs` of core has this name too. */
 export const STATE_INDEX = "(state index)";
 
 /** The cells of a row. Those of a projection carry the object that programs get in their place. */

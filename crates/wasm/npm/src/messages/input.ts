@@ -2,6 +2,7 @@
 
 import type { ReadOptions } from "../exports.js";
 import type { Added } from "./news.js";
+import type { UndoOption } from "./offline-state.js";
 
 export interface AddOptions extends ReadOptions {
   /** The encoding of a file that is not UTF-8 and has no byte order mark, such as `windows-1252`. */
@@ -10,6 +11,8 @@ export interface AddOptions extends ReadOptions {
   skipRefused?: boolean | undefined;
   /** `time` sorts the events of the input, and `file` keeps their order. One of them is needed if time runs backwards. */
   order?: "time" | "file" | undefined;
+  /** In a local log, false keeps the events out of undo. Consecutive writes with the same text are one step. */
+  undo?: UndoOption | undefined;
 }
 
 /** How an input is read. `plain` means lines that the package has written, whose times are RFC 3339. */

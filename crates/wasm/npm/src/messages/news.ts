@@ -3,6 +3,7 @@
 import type { Intake, LoadProgress, Refusal } from "../exports.js";
 import type { BackendRequest } from "./backend.js";
 import type { Watch } from "./change.js";
+import type { Key } from "./inquiries.js";
 import type { OfflineState } from "./offline-state.js";
 
 /** An event that a command is expected to cause. */
@@ -12,6 +13,13 @@ export interface Expected<EventType extends string = string> {
   type: EventType;
   data?: unknown;
 }
+
+/** A change of a row that a command is expected to cause. */
+export type ExpectedRow<Name extends string = string, Row = Record<string, unknown>> = {
+  table: Name;
+  /** By default, the key that `set` has, or else the stream of the command. */
+  key?: Key | undefined;
+} & ({ set: Partial<Row>; delete?: undefined } | { delete: true; set?: undefined });
 
 /** The state of a connection to a server. */
 export interface Connection {
@@ -33,6 +41,8 @@ export interface Connection {
 export interface News {
   position: number;
   head: number;
+  /** The first position whose rows are known. */
+  earliest: number;
   /** The position of the last event that is not predicted, and its position in the log of a followed node. */
   confirmed: number;
   serverPosition: number | undefined;

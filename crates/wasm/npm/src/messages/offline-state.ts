@@ -4,6 +4,9 @@ import type { FieldIssue } from "./field-issue.js";
 /** A command for a connection. Its predicted events get its time, so they keep that over a reload. */
 export type OutgoingCommand = Pick<Submitted, "command" | "expected" | "time">;
 
+/** False keeps a write of a local log out of undo. Consecutive writes with the same text are one step. */
+export type UndoOption = boolean | string;
+
 /** A command as the application has sent it. */
 export interface Submitted {
   command: Command;
@@ -13,6 +16,7 @@ export interface Submitted {
   version?: number | undefined;
   /** True if it was in `rejected`, to which it returns if it fails again. */
   isResent?: boolean;
+  undo?: UndoOption | undefined;
 }
 
 /** A command that the server has not decided, or whose events have not arrived. */
@@ -41,6 +45,8 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "reject
   readonly field?: string;
   /** All problems of the data, if the node has listed them. */
   readonly issues?: readonly FieldIssue[];
+  /** The data that a rule or a backend has given with its rejection. */
+  readonly details?: unknown;
 }
 
 /** The state of the storage of `keep`. */

@@ -30,16 +30,57 @@ export interface EventPage<Cursor extends BackendCursor = string> {
   generation?: string | number | undefined;
 }
 
-/** A response of `fetch` whose body is a page in JSON. */
+/** A page with a cursor of its own, which `pull` gets back as `after`. Its events need none. */
+export interface CursorPage<Cursor extends BackendCursor = string> extends Omit<EventPage, "events"> {
+  events: readonly (Pick<PulledEvent, "id" | "type" | "subject" | "data" | "time" | "commandKey"> & object)[];
+  cursor: Cursor;
+}
+
+/** The backend no longer has what follows the cursor that it was given. */
+export interface Expired {
+  expired: true;
+}
+
+/** The result of `start`. Without `rows`, all views begin empty at the cursor. */
+export interface StartState<Cursor extends BackendCursor = string> {
+  cursor: Cursor;
+  /** The rows of each table view and projection at the cursor. */
+  rows?: Readonly<Record<string, readonly object[]>> | undefined;
+}
+
+/** A page of a long table: its rows that have changed after the given cursor, or without one its first rows. */
+export interface RowChanges {
+  rows: readonly object[];
+  /** The keys of the rows that were deleted. */
+  deleted?: readonly unknown[] | undefined;
+  /** The cursor for the next call. With null, that lists all rows again. */
+  cursor: BackendCursor | null;
+  hasMore?: boolean | undefined;
+}
+
+/** A response of `fetch`, or its bytes. */
+type Bytes = PulledResponse | ArrayBuffer | ArrayBufferView;
+
+type Awaitable<Value> = Value | PromiseLike<Value>;
+
+/** Returns all rows of a table. `cursor` is that of its last result, if that had one. */
+export type TableFunction = (
+  signal: Signal,
+  // biome-ignore lint/suspicious/noExplicitAny: each table has its own type of cursor
+  cursor: any,
+) => Awaitable<readonly object[] | RowChanges | Expired | Bytes>;
+
+/** A response of `fetch` whose body is JSON. */
 export interface PulledResponse {
   readonly ok: boolean;
   readonly status: number;
+  readonly headers?: { get(name: string): string | null };
   arrayBuffer(): Promise<ArrayBuffer>;
 }
 
 /** The result of `pull`. A response or its bytes load faster than objects, since JavaScript does not parse them. */
 export type PullResult<Cursor extends BackendCursor = string> =
-  EventPage<Cursor> | PulledResponse | ArrayBuffer | ArrayBufferView;
+  EventPage<Cursor> | CursorPage<Cursor> | Expired | Bytes;
 
 /** The fields of a response that have other names than those of an `EventPage`. Each is a path, such as `meta.key`. */
 export interface BackendMapping {
@@ -48,6 +89,9 @@ export interface BackendMapping {
   /** With null, the client pulls until no new event comes. */
   hasMore?: string | null | undefined;
   generation?: string | undefined;
+  /** The cursor of the whole page; `cursor` by default. With null, such a field is not taken for one. */
+  pageCursor?: string | null | undefined;
+  expired?: string | undefined;
   id?: string | undefined;
   cursor?: string | undefined;
   /** With null, a field named `source` is not taken for the source. The same holds for `subject` and `time`. */
@@ -64,6 +108,8 @@ const MAPPING_FIELDS: OptionKinds<BackendMapping> = {
   events: "string or null",
   hasMore: "string or null",
   generation: "string",
+  pageCursor: "string or null",
+  expired: "string",
   id: "string",
   cursor: "string",
   source: "string or null",
@@ -75,8 +121,9 @@ const MAPPING_FIELDS: OptionKinds<BackendMapping> = {
 };
 
 /** The result of `push`: nothing or a successful response if the backend has accepted the command, or the reason for its rejection. */
-// biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` gives `void`, which is not `undefined`
-export type PushOutcome = void | { rejected?: string | null | undefined } | { status: number } | { ok: boolean };
+export type PushOutcome =
+  // biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` gives `void`, which is not `undefined`
+  void | { rejected?: string | null | undefined; details?: unknown } | { status: number } | { ok: boolean };
 
 /** Your own server, for `follow`. A function that throws is called again, and its message is the connection's `problem`. */
 export interface Backend<Cursor extends BackendCursor = string, Pulled = EventPage<Cursor>> {
@@ -90,10 +137,19 @@ export interface Backend<Cursor extends BackendCursor = string, Pulled = EventPa
   readonly mapping?: BackendMapping | undefined;
   /** Returns the next events after a cursor, or the first ones. A page must have room for at least two. */
   pull(after: Cursor | undefined, signal: Signal): Pulled | PromiseLike<Pulled>;
+  /** Returns the state from which `pull` goes on, for a log that is too long or is trimmed. */
+  start?(signal: Signal): Awaitable<StartState<Cursor> | Bytes>;
+  /** A function for each view whose rows the backend lists. */
+  readonly tables?: Readonly<Record<string, TableFunction>> | undefined;
   /** Lets the backend decide a command. All attempts with one `key` must have one outcome. */
   push?(command: SentCommand, signal: Signal): PushOutcome | PromiseLike<PushOutcome>;
   /** Calls `changed` whenever there may be new events, until the signal is aborted. */
   listen?(changed: () => void, after: Cursor | undefined, signal: Signal): unknown;
+}
+
+/** Your own server, if it has rows and no events. */
+export interface TableBackend extends Omit<Backend, "pull" | "start" | "mapping"> {
+  readonly tables: Readonly<Record<string, TableFunction>>;
 }
 
 /** The options of `follow` with a backend. */
@@ -106,7 +162,7 @@ export interface BackendOptions {
 
 export const BACKEND_OPTIONS: OptionKinds<BackendOptions> = { signal: "AbortSignal or null", pollMs: "number" };
 
-type AnyBackend = Backend<BackendCursor, unknown>;
+type AnyBackend = Partial<Backend<BackendCursor, unknown>> & { name: string };
 
 const BACKEND_MEMBERS: OptionKinds<AnyBackend> = {
   name: "string",
@@ -114,6 +170,8 @@ const BACKEND_MEMBERS: OptionKinds<AnyBackend> = {
   pollMs: "number",
   mapping: "object",
   pull: "function",
+  start: "function",
+  tables: "object",
   push: "function",
   listen: "function",
 };
@@ -155,7 +213,9 @@ export class FollowedBackend {
   ) {
     const { pollMs = backend.pollMs } = options;
     check(backend, pollMs);
-    this.settings = { id, name: backend.name, user: backend.user, pollMs, mapping: JSON.stringify(backend.mapping) };
+    const { name, user, mapping, pull, start, tables = {} } = backend;
+    const shape = { hasPull: Boolean(pull), hasStart: Boolean(start), tables: Object.keys(tables).sort() };
+    this.settings = { id, name, user, pollMs, mapping: JSON.stringify(mapping), shape };
     this.backend = backend;
     this.respond = respond;
   }
@@ -178,14 +238,16 @@ export class FollowedBackend {
 }
 
 function check(backend: AnyBackend, pollMs: number | undefined): void {
-  const { name, user, mapping, pull, push, listen } = backend;
+  const { name, user, mapping, pull, start, tables, push, listen } = backend;
   // A backend may have members of its own. But one that differs from ours only in case is a slip.
   const known = Object.keys(BACKEND_MEMBERS).map((member) => member.toLowerCase());
   const alike = Object.entries(backend).filter(([member]) => known.includes(member.toLowerCase()));
-  requireOptions({ ...Object.fromEntries(alike), user, push, listen }, BACKEND_MEMBERS, "backend");
+  requireOptions({ ...Object.fromEntries(alike), user, start, tables, push, listen }, BACKEND_MEMBERS, "backend");
   if (mapping) requireOptions(mapping, MAPPING_FIELDS, "mapping");
   requireKind(name, "string", "name");
-  requireKind(pull, "function", "pull");
+  const lists = Object.entries(tables ?? {});
+  if (lists.length === 0 || start) requireKind(pull, "function", "pull");
+  for (const [table, list] of lists) requireKind(list, "function", `tables.${table}`);
   if (!name) throw coded("argument-invalid", "expected a `name` for the backend, found an empty one");
   if (pollMs !== undefined && !(typeof pollMs === "number" && pollMs >= 1))
     throw coded("argument-invalid", `expected a number from 1 for \`pollMs\`, found the ${typeof pollMs} ${pollMs}`);

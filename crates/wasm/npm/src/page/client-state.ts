@@ -26,6 +26,7 @@ export class ClientState {
     const isSame =
       before.position === told.position &&
       before.head === told.head &&
+      before.earliest === told.earliest &&
       before.reloads === told.reloads &&
       before.connection === told.connection;
     if (!isSame || keeping) this.listeners.call();

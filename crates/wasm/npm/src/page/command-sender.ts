@@ -2,6 +2,7 @@
 
 import { dataJson, exactJson } from "../app/exact-json.js";
 import { submittedOf } from "../app/outgoing-command.js";
+import { rejectedError } from "../app/rejection.js";
 import { takeValue } from "../app/take-value.js";
 import { coded, requireKind, requireOptions } from "../border.js";
 import { currentLogin } from "../browser/login.js";
@@ -9,10 +10,10 @@ import { newId } from "../events.js";
 import type { Outcome } from "../exports.js";
 import { QueueCallbacks } from "../keep/queue-callbacks.js";
 import type { SentCommand } from "../messages/backend.js";
-import type { Expected } from "../messages/news.js";
+import type { Expected, ExpectedRow } from "../messages/news.js";
 import type { Submitted } from "../messages/offline-state.js";
 import type { ClientParts } from "./client-parts.js";
-import { EXPECTED_EVENT, type PostOptions, SEND_OPTIONS } from "./options.js";
+import { EXPECTED_EVENT, EXPECTED_ROW, type PostOptions, SEND_OPTIONS } from "./options.js";
 
 export class CommandSender {
   readonly queueCallbacks = new QueueCallbacks();
@@ -47,14 +48,14 @@ export class CommandSender {
       const answer = link.run(({ commands }) => commands.send(type, wait, call), wait);
       return handover.track(call, answer);
     });
-    if (outcome.status === "rejected") throw coded("command-rejected", outcome.reason);
+    if (outcome.status === "rejected") throw rejectedError(outcome);
     return outcome;
   }
 
-  async #send(command: SentCommand, { expect, post, signal }: PostOptions): Promise<unknown> {
+  async #send(command: SentCommand, { expect, post, signal, undo }: PostOptions): Promise<unknown> {
     const { options, link, following, warnings } = this.#client;
     const expected = expect && dataJson([expect].flat().map(requireExpected));
-    const submitted = { ...submittedOf(options.app, { ...command, data: exactJson(command.data) }), expected };
+    const submitted = { ...submittedOf(options.app, { ...command, data: exactJson(command.data) }), expected, undo };
     warnings?.expect();
     if (post) return link.run(({ commands }) => commands.post(submitted, command, post, signal));
     following.backend?.requirePush();
@@ -62,8 +63,16 @@ export class CommandSender {
   }
 }
 
-function requireExpected(event: Expected): Expected {
-  requireOptions(event ?? null, EXPECTED_EVENT, "expect");
-  requireKind(event.type, "string", "type");
-  return event;
+function requireExpected(expected: Expected | ExpectedRow): object {
+  if ("table" in Object(expected)) {
+    const row = expected as ExpectedRow;
+    requireOptions(row, EXPECTED_ROW, "expect");
+    requireKind(row.table, "string", "table");
+    if (!row.set === !row.delete)
+      throw coded("argument-invalid", "expected either `set` or `delete: true` beside `table`");
+  } else {
+    requireOptions(expected ?? null, EXPECTED_EVENT, "expect");
+    requireKind((expected as Expected).type, "string", "type");
+  }
+  return expected;
 }

@@ -8,7 +8,8 @@ import { type Definitions, definitionsOf, isProjector, type Upcasters, type View
 import type { Decider, Signal } from "../exports.js";
 import type { SentCommand } from "../messages/backend.js";
 import type { Keep } from "../messages/keep-option.js";
-import type { Expected } from "../messages/news.js";
+import type { Expected, ExpectedRow } from "../messages/news.js";
+import type { UndoOption } from "../messages/offline-state.js";
 import type { PageWorker } from "../platform.js";
 import type { SavedRows } from "../query/initial-rows.js";
 
@@ -84,9 +85,11 @@ export const FOLLOW_OPTIONS: OptionKinds<FollowOptions> = {
   start: '"first" or "snapshot"',
 };
 
-export interface SendOptions<EventType extends string = string> {
-  /** The events that the command will presumably cause. They show until those of the server arrive. */
-  expect?: Expected<EventType> | readonly Expected<EventType>[] | undefined;
+export interface SendOptions<EventType extends string = string, Entry = Expected<EventType> | ExpectedRow> {
+  /** The events or changes of rows that the command will presumably cause. They show until the server's arrive. */
+  expect?: Entry | readonly Entry[] | undefined;
+  /** In a local log, false keeps the command out of undo. Consecutive writes with the same text are one step. */
+  undo?: UndoOption | undefined;
   key?: string | undefined;
   /**
    * Called once when this page has accepted the command, also offline: its schema and deciders have no objection, its
@@ -102,6 +105,7 @@ export type PostOptions = SendOptions & { post?: (command: SentCommand) => Promi
 
 export const SEND_OPTIONS: OptionKinds<PostOptions> = {
   expect: "object or array",
+  undo: "boolean or string",
   key: "string",
   onQueued: "function",
   signal: "AbortSignal or null",
@@ -109,6 +113,8 @@ export const SEND_OPTIONS: OptionKinds<PostOptions> = {
 };
 
 export const EXPECTED_EVENT: OptionKinds<Expected> = { type: "string", stream: "string", data: "any" };
+
+export const EXPECTED_ROW: OptionKinds<ExpectedRow> = { table: "string", key: "any", set: "object", delete: "boolean" };
 
 export interface ForgetOptions {
   /** True to also delete the commands that no server has confirmed. Ask the user first. */

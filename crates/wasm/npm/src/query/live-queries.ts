@@ -11,6 +11,7 @@ export type EngineState = Pick<
   News,
   | "position"
   | "head"
+  | "earliest"
   | "confirmed"
   | "reloads"
   | "serverPosition"
@@ -28,6 +29,7 @@ export type EngineState = Pick<
 export const NO_EVENTS: EngineState = {
   position: 0,
   head: 0,
+  earliest: 0,
   confirmed: 0,
   reloads: 0,
   serverPosition: undefined,

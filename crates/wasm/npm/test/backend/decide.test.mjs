@@ -239,3 +239,19 @@ test("the rows of an ORM are events, and an old command that cannot be converted
   assert.deepEqual(await spend({ euros: 2 }), { rejected: "too much" });
   assert.match((await spend({})).rejected, /`Spend` cannot be read/);
 });
+
+test("the details of a rejection reach the sender, from a backend, a local log and a prediction", async (context) => {
+  const details = { field: "name", taken: ["a\u001e"] };
+  const app = appWith(() => ({ rejected: "taken", details }));
+  assert.deepEqual(await decide(app, DO, NO_EVENTS), { rejected: "taken", details });
+  const [local, plain] = [await Everview.open({ app, local: true }), await Everview.open({ app })];
+  context.after(() => [local, plain].map((db) => db.close()));
+  const following = await device(context, app, new TestBackend(app).as("ann"));
+
+  for (const sent of [
+    () => local.send("Do", "a"),
+    () => following.send("Do", "a"),
+    () => plain.send("Do", "a", {}, { post: never }),
+  ])
+    await assert.rejects(sent(), { code: "command-rejected", message: "taken", details });
+});

@@ -1,5 +1,7 @@
 // Lets tabs send commands to a faulty backend, withdraw some, and be killed. The backend is the model: it decides each
 // key once, in plain code, and all that the tabs were told and have shown is compared with its log.
+//
+// Its `shape` says how the tabs read it: all its `events`, a `state` and a trimmed feed with two partitions, or `tables`.
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
@@ -20,9 +22,13 @@ class FaultyBackend {
   hasFaults = true;
   #random;
   #late = [];
+  #adoptions = new Map();
+  /** The number of events that the feed has lost. */
+  #trimmed = 0;
 
-  constructor(random) {
+  constructor(random, shape) {
     this.#random = random;
+    this.shape = shape;
   }
 
   get owners() {
@@ -30,7 +36,8 @@ class FaultyBackend {
   }
 
   async serve(method, argument) {
-    const run = () => (method === "pull" ? this.#pull(argument) : this.#push(argument));
+    const pull = this.shape === "state" ? this.#pullPartitions : this.#pull;
+    const run = () => ({ pull, push: this.#push, start: this.#start, list: this.#list })[method].call(this, argument);
     const fault = this.hasFaults ? this.#random(30) : undefined;
     if (fault === 0) throw new Error("the request was lost");
     if (fault === 1) return "<!doctype html><title>Bad gateway</title>";
@@ -41,6 +48,7 @@ class FaultyBackend {
     }
     if (fault === 3 || fault === 4) await pause(this.#random(80));
     if (fault === 5) this.#append(`other-${this.log.length}`, "Added", { n: 9 });
+    if (fault === 9 || fault === 10) this.#trimmed = this.log.length - (fault - 9) * this.#random(4);
     const result = run();
     if (fault === 6) throw new Error("the response was lost");
     if (fault === 7 || fault === 8) await pause(this.#random(80));
@@ -57,8 +65,60 @@ class FaultyBackend {
     return { events, hasMore: after + events.length < this.log.length };
   }
 
+  /** The events of one command are in one partition. */
+  get #partitions() {
+    const partitionOf = ({ subject }) => subject.charCodeAt(subject.length - 1) % 2;
+    return [0, 1].map((number) => this.log.filter((event) => partitionOf(event) === number));
+  }
+
+  #pullPartitions(after) {
+    const counts = after.split(",").map(Number);
+    const rests = this.#partitions.map((partition, at) => partition.slice(counts[at]));
+    if (rests.flat().some(({ cursor }) => cursor <= this.#trimmed)) return { expired: true };
+    const pages = rests.map((rest) => rest.slice(0, 1 + this.#random(6)));
+    const cursor = pages.map((page, at) => counts[at] + page.length).join();
+    const events = pages.flat().map(({ cursor: _, ...event }) => event);
+    return { events, cursor, hasMore: events.length < rests.flat().length };
+  }
+
+  #rowsOf(view, events) {
+    if (view === "names") return Object.entries(this.owners).map(([name, owner]) => ({ name, owner, times: 1 }));
+    const sums = sumsOf(this.log.filter(({ type }) => view === "streams" || type === "Added"));
+    const changed = new Set(events.map(({ subject }) => subject));
+    return Object.entries(sums).flatMap(([subject, n]) => (changed.has(subject) ? [{ subject, n }] : []));
+  }
+
+  #start() {
+    const rows = ["names", "sums", "streams"].map((view) => [view, this.#rowsOf(view, this.log)]);
+    return { cursor: this.#partitions.map(({ length }) => length).join(), rows: Object.fromEntries(rows) };
+  }
+
+  /** One table is read by its changes, and the others whole. */
+  #list({ view, cursor = 0 }) {
+    if (view !== "streams") return this.#rowsOf(view, this.log);
+    const { events, hasMore } = this.#pull(cursor);
+    return { rows: this.#rowsOf(view, events), cursor: cursor + events.length, hasMore };
+  }
+
+  /** It rejects some parts, and appends the others without looking for their ids. */
+  #adopt({ data, key }) {
+    if (!this.#adoptions.has(key)) {
+      this.#adoptions.set(key, this.hasFaults && this.#random(4) === 0 ? "not now" : undefined);
+      if (!this.#adoptions.get(key))
+        for (const {
+          id,
+          subject,
+          type,
+          data: { n },
+        } of data.events)
+          this.#append(subject, type, { n }, key, id);
+    }
+    return { rejected: this.#adoptions.get(key) };
+  }
+
   #push(command) {
     const { type, stream, data, key } = command;
+    if (type === "everview.Adopt") return this.#adopt(command);
     if (!this.decisions.has(key)) {
       const rejected = type === "Take" && data.name in this.owners ? "taken" : undefined;
       this.decisions.set(key, { stream, rejected, attempts: [], time: performance.now() });
@@ -70,9 +130,8 @@ class FaultyBackend {
     return { rejected };
   }
 
-  #append(subject, type, data, commandKey) {
-    const cursor = this.log.length + 1;
-    this.log.push({ id: `event-${cursor}`, cursor, type, subject, data, commandKey });
+  #append(subject, type, data, commandKey, id = `event-${this.log.length}`) {
+    this.log.push({ id, cursor: this.log.length + 1, type, subject, data, commandKey });
     for (const tab of this.tabs) if (this.#random(5) > 0) tab.link.post({ kind: "changed" });
   }
 }
@@ -96,7 +155,9 @@ async function runLives(backend, launch, { name, random, count }) {
         const id = `${name}.${number}.${life.calls.length + at}`;
         const kind = ["take", "take", "send", "send", "send", at > 0 ? "withdraw" : "send"][random(6)];
         const target = `${name}.${number}.${life.calls.length + at - 1}`;
-        return { id, kind, wait: waitOf(random), name: `name-${2 * number + random(3)}`, target };
+        // Rows have no keys of commands, so only an expected row cannot show twice.
+        const expect = backend.shape === "events" ? undefined : { table: "streams", set: { n: SUMS[kind] } };
+        return { id, kind, expect, wait: waitOf(random), name: `name-${2 * number + random(3)}`, target };
       });
       for (const [at, call] of calls.entries()) call.isTarget = calls[at + 1]?.kind === "withdraw";
       life.calls.push(...calls);
@@ -152,9 +213,9 @@ function checkLives(lives, backend, listed) {
     assert.ok(decisions.find(({ stream }) => stream === id)?.rejected, `${id} is listed as rejected`);
 }
 
-/** Runs a tab for each function in `launchers`, and kills each `kills` times. Tabs may share their storage. */
-export async function runBackendTabs(context, launchers, { seed, kills }) {
-  const backend = new FaultyBackend(randomOf(seed));
+/** Runs a tab for each function in `launchers`, and kills each `kills` times. Tabs may share their storage. Returns the log. */
+export async function runBackendTabs(context, launchers, { seed, kills, shape = "events" }) {
+  const backend = new FaultyBackend(randomOf(seed), shape);
   const optionsOf = (at) => ({ name: `tab${at}`, random: randomOf(launchers.length * seed + at + 1), count: kills });
   const running = launchers.map((launch, at) => runLives(backend, launch, optionsOf(at)));
   try {
@@ -162,9 +223,16 @@ export async function runBackendTabs(context, launchers, { seed, kills }) {
     const tabs = all.map((lives) => lives.at(-1).tab);
     await backend.mend();
     let states;
-    const found = () => states.map(({ rows, owners, pending, status }) => ({ rows, owners, pending, status }));
+    const found = () =>
+      states.map(({ rows, owners, pending, status, isAdopting }) => ({ rows, owners, pending, status, isAdopting }));
     const expected = () =>
-      tabs.map(() => ({ rows: sumsOf(backend.log), owners: backend.owners, pending: 0, status: "live" }));
+      tabs.map(() => ({
+        rows: sumsOf(backend.log),
+        owners: backend.owners,
+        pending: 0,
+        status: "live",
+        isAdopting: false,
+      }));
     const deadline = performance.now() + PATIENCE_MS;
     do {
       await pause(50);
@@ -179,6 +247,7 @@ export async function runBackendTabs(context, launchers, { seed, kills }) {
     for (const { result = "killed" } of all.flat().flatMap(({ calls }) => calls))
       results[result] = (results[result] ?? 0) + 1;
     context.diagnostic(`seed ${seed}: ${JSON.stringify(results)}`);
+    return backend.log;
   } finally {
     await Promise.allSettled(running);
     await Promise.allSettled([...backend.tabs].map((tab) => tab.kill()));

@@ -1,5 +1,6 @@
 // The seeded tests with processes as tabs, which SIGKILL ends.
 
+import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -7,8 +8,8 @@ import { createInterface } from "node:readline";
 import { describe, test } from "node:test";
 
 import { runBackendTabs } from "../backend/oracle.mjs";
-import { Folder } from "./folder.mjs";
-import { decrypt } from "./names.mjs";
+import { Everview, Folder } from "./folder.mjs";
+import { app, decrypt } from "./names.mjs";
 import { checkRecords, runLocalTabs } from "./oracle.mjs";
 import { SEEDS } from "./remote-tab.mjs";
 
@@ -40,5 +41,39 @@ for (const seed of SEEDS) {
       const [one, other] = [0, 1].map(() => processLauncher({ keep: new Folder(context).keep, hasBackend: true }));
       await runBackendTabs(context, [one, seed % 2 ? other : one], { seed, kills: 3 });
     });
+  });
+
+  for (const [shape, name] of [
+    ["state", "a trimmed feed with partitions"],
+    ["tables", "tables"],
+  ]) {
+    test(`processes follow ${name}, through kills: seed ${seed}`, async (context) => {
+      const [one, other] = [0, 1].map(() =>
+        processLauncher({ keep: new Folder(context).keep, hasBackend: true, shape }),
+      );
+      await runBackendTabs(context, [one, seed % 2 ? other : one], { seed, kills: 3, shape });
+    });
+  }
+
+  test(`processes adopt a guest's log once, through kills: seed ${seed}`, async (context) => {
+    const [guest, keep] = [0, 1].map(() => new Folder(context).keep);
+    const adopted = Array.from({ length: 12 }, (_, n) => ({
+      type: "Added",
+      subject: "guest",
+      data: { n, text: "-".repeat(30_000) },
+    }));
+    const openGuest = () => Everview.open({ app, keep: guest, local: true });
+    {
+      using db = await openGuest();
+      await db.add(adopted);
+    }
+    const launchers = [{ guest }, {}].map((more) => processLauncher({ keep, hasBackend: true, ...more }));
+
+    const log = await runBackendTabs(context, launchers.slice(0, 1 + ((seed + 1) % 2)), { seed, kills: 3 });
+
+    const numbersOf = (events) => events.filter(({ subject }) => subject === "guest").map(({ data }) => data.n);
+    assert.deepEqual(numbersOf(log), numbersOf(adopted));
+    using db = await openGuest();
+    assert.equal(db.head, 0);
   });
 }

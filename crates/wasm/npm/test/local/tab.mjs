@@ -23,8 +23,8 @@ function slowFile(lines) {
 }
 
 /** Makes a call. `id` is the stream of a command's events. */
-function perform(db, { kind, id, name, events, lines, target, isTarget }, onQueued) {
-  const options = isTarget ? { onQueued, key: id } : { onQueued };
+function perform(db, { kind, id, name, events, lines, target, isTarget, expect }, onQueued) {
+  const options = { onQueued, expect, ...(isTarget && { key: id }) };
   switch (kind) {
     case "take":
       return db.send("Take", id, { name }, options);
@@ -47,7 +47,7 @@ function perform(db, { kind, id, name, events, lines, target, isTarget }, onQueu
 }
 
 /** Returns a backend whose calls the `RemoteTab` answers, and the function that takes its messages. */
-function remoteBackend(tell) {
+function remoteBackend(tell, shape = "events") {
   const waiting = [];
   let changed;
   const ask = (method) => (argument) =>
@@ -62,12 +62,19 @@ function remoteBackend(tell) {
     else if (error) waiting[number - 1].reject(new Error(error));
     else waiting[number - 1].resolve(value);
   };
-  return { backend: { name: "names", pollMs: 300, pull: ask("pull"), push: ask("push"), listen }, receive };
+  const listOf = (view) => (_, cursor) => ask("list")({ view, cursor });
+  const calls = {
+    events: { pull: ask("pull") },
+    state: { pull: ask("pull"), start: () => ask("start")() },
+    tables: { tables: Object.fromEntries(Object.keys(app.views).map((view) => [view, listOf(view)])) },
+  };
+  return { backend: { name: "names", pollMs: 300, push: ask("push"), listen, ...calls[shape] }, receive };
 }
 
 /** Serves a client, and returns the function that takes messages. Of `device`, `die` ends the tab without a warning. */
-export function serveTab(db, { hasBackend }, device) {
+export function serveTab(db, { hasBackend, shape, guest }, device) {
   let reportsLeft = Infinity;
+  let isAdopting = guest !== undefined;
   const tell = (news) => {
     const isLast = --reportsLeft === 0;
     device.report({ ...news, isLast });
@@ -99,15 +106,32 @@ export function serveTab(db, { hasBackend }, device) {
     const rows = byStream(await db.query(STREAMS));
     const owners = Object.fromEntries((await db.query({ view: "names" })).map(({ name, owner }) => [name, owner]));
     const rejected = db.rejected.map(({ stream }) => stream);
-    tell({ kind: "state", file, rows, owners, rejected, pending: db.pending.length, status: db.connection?.status });
+    tell({
+      kind: "state",
+      isAdopting,
+      file,
+      rows,
+      owners,
+      rejected,
+      pending: db.pending.length,
+      status: db.connection?.status,
+    });
   }
 
-  const { backend, receive } = remoteBackend(tell);
+  const { backend, receive } = remoteBackend(tell, shape);
   void (async () => {
-    if (hasBackend) await db.follow(backend);
+    // A malformed response ends a first load.
+    const follow = () =>
+      db.follow(backend).catch((error) => (error.code === "follow-failed" ? follow() : Promise.reject(error)));
+    if (hasBackend) await follow();
     live.subscribe(tellRows);
     tellRows();
     tell({ kind: "opened" });
+    while (isAdopting)
+      isAdopting = await db.adopt(guest).then(
+        () => false,
+        (error) => error.code === "command-rejected" || Promise.reject(error),
+      );
   })();
   return (message) => void ({ run, state: tellState }[message.kind] ?? receive)(message);
 }

@@ -1,7 +1,7 @@
 // Uses the application of `npx everview init --local`, in a project that has no server's program.
 
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -40,9 +40,7 @@ test("the local template", async (context) => {
     await hasTitle(tab, "Buy tea");
   });
 
-  await context.test("keeps the caret in a title, by the recipe of the manual", async () => {
-    const guide = readFileSync(new URL("../../../../../docs/start/views-in-a-page.md", import.meta.url), "utf8");
-    assert.ok(guide.includes(project.read("src/use-draft.ts")));
+  await context.test("keeps the caret in a title", async () => {
     const title = page.getByLabel("Title");
     await title.focus();
     await title.evaluate((input) => input.setSelectionRange(4, 4));

@@ -66,6 +66,10 @@ impl BatchProjector for Recording {
         self.view.events.as_ref().is_none_or(|types| types.iter().any(|it| it == event_type))
     }
 
+    fn takes_rows(&self) -> bool {
+        true
+    }
+
     fn ignores_other_versions(&self) -> bool {
         true
     }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use crate::engine::snapshot::blob::{BlobReader, BlobWriter};
 use crate::engine::{FoldStrategy, RestoreError, SqlInterpreter, ViewSet, ViewState};
 use crate::log::EventBlock;
+use crate::log::rows::ROW_STREAM;
 use crate::projection::{EventScope, QuarantinedEvent};
 use crate::table::{QuarantineEffect, QuarantineEffects};
 use crate::value::cell::{Cell, Dictionary};
@@ -36,6 +37,8 @@ impl ViewSet {
                     view.hold(self.interpreter, held(Some(plan)), None);
                 }
             }
+        } else if log.stream_at(position) == Some(ROW_STREAM) {
+            view.hold_any_row(position);
         } else if let (events, values) = batch.open(block)
             && let Some(event) = events.get(number)
         {
@@ -79,6 +82,17 @@ fn stream_cell(stream: Option<&str>, dictionary: &mut Dictionary) -> Cell {
 }
 
 impl ViewState {
+    /// Notes a row event, which no clause describes.
+    fn hold_any_row(&mut self, position: Position) {
+        let table = &mut self.table;
+        let key = vec![Cell::UNREADABLE; table.key_width()];
+        let cells = vec![Some(Cell::UNREADABLE); table.columns.len()];
+        let event = QuarantinedEvent { position, stream: Cell::UNREADABLE, plan: None };
+        let effect = QuarantineEffect { cells, may_write: true, may_delete: true };
+        table.note_quarantined(&key);
+        table.quarantine_effects.put(&event.name(&key), position, effect);
+    }
+
     fn hold(
         &mut self,
         interpreter: Option<&SqlInterpreter>,

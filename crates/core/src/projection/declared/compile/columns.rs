@@ -64,7 +64,8 @@ impl TableColumns {
             }
         }
         let key_width = names.len();
-        for (name, _) in &definition.columns {
+        // A view without clauses gets whole rows.
+        for (name, _) in definition.columns.iter().filter(|_| !definition.on.is_empty()) {
             if !changed.contains(&name.as_str()) && !names.contains(name) {
                 let place = format!("columns.{name}");
                 return Err(compiler.error(&place, DefineProblem::UnchangedColumn));
@@ -167,7 +168,7 @@ impl TableColumns {
 
 /// Names the parts of the key. A part that reads a field is named after it. Any other is called
 /// `key`, with a number if there are several parts.
-fn key_names(key: &[Expr<Leaf>]) -> Vec<String> {
+pub(super) fn key_names(key: &[Expr<Leaf>]) -> Vec<String> {
     let name = |(index, expr)| field_of(expr).unwrap_or_else(|| unnamed(index, key.len()));
     key.iter().enumerate().map(name).collect()
 }

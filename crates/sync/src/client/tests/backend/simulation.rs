@@ -185,7 +185,9 @@ impl World {
             BackendCall::Push { request, ticket, .. } => {
                 Some(BackendInput::Pushed { request, outcome: self.decide(ticket) })
             }
-            BackendCall::Listen { .. } => None,
+            BackendCall::Listen { .. } | BackendCall::Start { .. } | BackendCall::List { .. } => {
+                None
+            }
         }
     }
 

@@ -79,7 +79,6 @@ export const LOCAL: Template = {
     },
     { name: "src/task-page.tsx" },
     { name: "src/toolbar.tsx" },
-    { name: "src/use-draft.ts" },
     { name: "src/style.css" },
     ...SHARED_FILES,
     VITE_CONFIG,

@@ -1,6 +1,6 @@
 // A backend in memory, for tests of pages that sync with a program's own one.
 
-import type { BackendUser, DecideOptions, EventToStore, RuleContext } from "../../app/backend-decision.js";
+import type { BackendUser, DecideOptions, Decision, EventToStore, RuleContext } from "../../app/backend-decision.js";
 import { withDerivedVersions } from "../../app/derived-versions.js";
 import { exactJson } from "../../app/exact-json.js";
 import type { App } from "../../app.js";
@@ -10,8 +10,10 @@ import { Engine } from "../../engine/bindings.js";
 import { EngineSetup } from "../../engine/engine-setup.js";
 import { type EventInput, linesOf } from "../../events.js";
 import { decide } from "../../everview.node.js";
-import type { SentCommand } from "../../messages/backend.js";
+import { ADOPT_TYPE, type Adoption, type SentCommand } from "../../messages/backend.js";
 import type { Backend } from "../../page/backend.js";
+
+type Outcome = { rejected: string | undefined; details?: unknown };
 
 const PAGE_EVENTS = 1_000;
 
@@ -28,8 +30,8 @@ const READ = "TestBackend.row";
 export class TestBackend {
   #app: App;
   #log: EventToStore[] = [];
-  /** The first command with each key of each user, and the reason if it was rejected. */
-  #outcomes = new Map<string, { command: string; rejected: string | undefined }>();
+  /** The first command with each key of each user, and its outcome. */
+  #outcomes = new Map<string, { command: string; outcome: Outcome }>();
   #listeners = new Set<() => void>();
   #lastPush: Promise<unknown> = Promise.resolve();
   #views: BackendViews | undefined;
@@ -89,28 +91,42 @@ export class TestBackend {
     };
   }
 
-  async #decideOnce(
-    sent: SentCommand,
-    id: string,
-    user: DecideOptions["user"],
-  ): Promise<{ rejected: string | undefined }> {
+  async #decideOnce(sent: SentCommand, id: string, user: DecideOptions["user"]): Promise<Outcome> {
     this.#requireUp();
     const name = JSON.stringify([id, sent.key]);
     const command = exactJson([sent.type, sent.stream, sent.data]);
     const first = this.#outcomes.get(name);
-    if (first) return { rejected: first.command === command ? first.rejected : "another command has this key" };
+    if (first) return first.command === command ? first.outcome : { rejected: "another command has this key" };
+    const decision = sent.type === ADOPT_TYPE ? this.#adopt(sent, id) : await this.#decide(sent, user);
+    const outcome = "rejected" in decision ? decision : { rejected: undefined };
+    this.#outcomes.set(name, { command, outcome });
+    if ("events" in decision) this.#log = this.#log.concat(decision.events);
+    this.#announce();
+    return outcome;
+  }
+
+  /** Takes a guest's events unchecked, but none twice. */
+  #adopt({ data, key }: SentCommand, user: string): Decision {
+    const known = new Set(this.#log.map(({ id }) => id));
+    const events = (data as Adoption).events.filter(({ id }) => !known.has(id));
+    return {
+      events: events.map((event) => ({
+        time: new Date().toISOString(),
+        ...event,
+        commandKey: key,
+        everviewuser: user,
+      })),
+    };
+  }
+
+  #decide(sent: SentCommand, user: DecideOptions["user"]): Promise<Decision> {
     const views = () => (this.#views ??= new BackendViews(this.#app));
-    const decision = await decide(this.#app, sent, {
+    return decide(this.#app, sent, {
       user,
       events: (stream) => this.#log.filter(({ subject }) => subject === stream),
       row: (view, key) => views().read(this.#log, ({ row }) => row(view, key)),
       rows: (view, range) => views().read(this.#log, ({ rows }) => rows(view, range)),
     });
-    const rejected = "rejected" in decision ? decision.rejected : undefined;
-    this.#outcomes.set(name, { command, rejected });
-    if ("events" in decision) this.#log = this.#log.concat(decision.events);
-    this.#announce();
-    return { rejected };
   }
 
   #requireUp(): void {

@@ -69,13 +69,12 @@ export class LogReplica {
     void this.#cache?.events.save();
   }
 
-  /** Returns the record whose step a redo brings back, if there is one. */
-  async readNextRedo(): Promise<string | undefined> {
-    const number = this.steps.nextRedo;
-    if (number === undefined) return undefined;
-    const found = await this.store.read([number]);
-    if (!found.has(number)) this.steps.noteMissing(number);
-    return found.get(number);
+  /** Returns the records whose steps a redo brings back. A damaged one is empty. */
+  async readNextRedo(): Promise<string[]> {
+    const numbers = [...this.steps.nextRedo];
+    const found = await this.store.read(numbers);
+    for (const number of numbers) if (!found.has(number)) this.steps.noteMissing(number);
+    return numbers.map((number) => found.get(number) ?? "");
   }
 
   /** Touches the engine no more. */

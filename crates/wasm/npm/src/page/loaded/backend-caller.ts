@@ -56,9 +56,14 @@ export class BackendCaller {
         return;
       }
       if (request.kind === "pull") {
-        const pulled = await this.#followed.backend.pull(request.after, signal);
-        const bytes = isResponse(pulled) ? await bodyOf(pulled) : copyOfBytes(pulled);
-        respond("returned", { page: bytes ?? new TextEncoder().encode(this.#jsonOf(pulled) ?? "undefined") });
+        const pulled = await this.#followed.backend.pull?.(request.after, signal);
+        respond("returned", { page: await bytesOf(pulled, this.#followed.settings.mapping ? plainJson : pageJson) });
+      } else if (request.kind === "start") {
+        respond("returned", { page: await bytesOf(await this.#followed.backend.start?.(signal), plainJson) });
+      } else if (request.kind === "list") {
+        const list = await this.#followed.backend.tables?.[request.table](signal, request.after);
+        if (isResponse(list)) requireWholeList(list);
+        respond("returned", { page: await bytesOf(list, plainJson) });
       } else {
         // An earlier release of the page may have stored the command.
         this.#followed.requirePush();
@@ -66,14 +71,23 @@ export class BackendCaller {
       }
       this.#running.delete(call);
     } catch (error) {
-      respond("threw", { text: messageOf(error) });
+      respond("threw", { text: `${request.kind === "list" ? `${request.table}: ` : ""}${messageOf(error)}` });
       this.#abort(call);
     }
   }
+}
 
-  #jsonOf(page: unknown): string | undefined {
-    return this.#followed.settings.mapping ? exactJson(takeValue(page)) : pageJson(page);
-  }
+const plainJson = (value: unknown) => exactJson(takeValue(value));
+
+async function bytesOf(result: unknown, jsonOf: (result: unknown) => string | undefined): Promise<Uint8Array> {
+  const bytes = isResponse(result) ? await bodyOf(result) : copyOfBytes(result);
+  return bytes ?? new TextEncoder().encode(jsonOf(result) ?? "undefined");
+}
+
+/** Throws if the headers say that a list goes on. The rows that it lacks would count as deleted. */
+function requireWholeList({ status, headers }: PulledResponse): void {
+  if (status !== 206 && !/rel="?next\b/.test(headers?.get("link") ?? "")) return;
+  throw new Error("expected all rows, found one page of several: return them all, or { rows, cursor, hasMore }");
 }
 
 const isResponse = (value: unknown): value is PulledResponse => typeof Object(value).arrayBuffer === "function";
@@ -87,9 +101,9 @@ async function bodyOf(response: PulledResponse): Promise<Uint8Array> {
 
 /** Returns whatever `pull` has returned as JSON, so that the engine can say what is wrong with it. Throws as `takeValue` does. */
 function pageJson(given: unknown): string | undefined {
-  const { events, hasMore, generation } = Object(given);
+  const { events, hasMore, generation, cursor, expired } = Object(given);
   if (!Array.isArray(events)) return exactJson(given);
-  const page = takeValue({ events, hasMore, generation: textOf(generation) });
+  const page = takeValue({ events, hasMore, generation: textOf(generation), cursor: textOf(cursor), expired });
   for (const event of page.events) {
     if (Object(event) !== event) continue;
     // Event stores have positions and ids as `bigint`s. These are names, and only the rest of an event has integers.
@@ -108,10 +122,15 @@ const textOf = (value: unknown) => (typeof value === "bigint" ? String(value) : 
 /** Returns the reason for a rejection. Throws for a result that does not say success, since accepting it may lose the command. */
 function rejectionOf(outcome: unknown): string | undefined {
   if (outcome === undefined || outcome === null) return undefined;
-  const { rejected, ok, statusCode, status = statusCode } = Object(outcome);
-  if (rejected || rejected === "") return messageOf(rejected) || "the backend has rejected the command";
+  const { rejected, details, ok, statusCode, status = statusCode } = Object(outcome);
+  if (rejected || rejected === "") {
+    const reason = messageOf(rejected) || "the backend has rejected the command";
+    // This is the form of `core/src/command/reason.rs`.
+    return details === undefined ? reason : `\x1e${exactJson({ type: "details", data: details })}\x1e${reason}`;
+  }
   if (outcome instanceof Error) throw outcome;
-  const isOutcome = outcome.constructor === Object && Object.keys(outcome).every((name) => name === "rejected");
+  const isOutcome =
+    outcome.constructor === Object && Object.keys(outcome).every((name) => name === "rejected" || name === "details");
   const isSuccess = status === undefined ? ok === true : ok !== false && status >= 200 && status < 300;
   if (isOutcome || isSuccess) return undefined;
   const found = status === undefined ? messageOf(outcome).slice(0, 60) : `a response with the status ${status}`;

@@ -4,6 +4,7 @@ import { withIssues } from "../../app/command-invalid.js";
 import { dataJson } from "../../app/exact-json.js";
 import { withOutdated } from "../../app/outdated.js";
 import { inVersion, submittedOf } from "../../app/outgoing-command.js";
+import { rejectedError } from "../../app/rejection.js";
 import { coded } from "../../border.js";
 import type { Outcome } from "../../exports.js";
 import type { SendCall } from "../../keep/handover.js";
@@ -41,8 +42,8 @@ export class Commands {
     signal: AbortSignal | undefined,
   ): Promise<unknown> {
     const { call, writes, client } = this.#loaded;
-    const reason = await writes.run(() => call("show", command, expected), undefined, signal);
-    if (reason !== undefined) throw coded("command-rejected", reason);
+    const outcome = await writes.run(() => call("show", command, expected), undefined, signal);
+    if (outcome?.status === "rejected") throw rejectedError(outcome);
     try {
       const response = await client.link.during(signal, () => post({ ...sent, type: command.type }));
       requireSuccess(response);

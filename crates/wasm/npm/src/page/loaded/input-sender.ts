@@ -20,6 +20,7 @@ const ADD_OPTIONS: OptionKinds<AddOptions> = {
   decimalMark: "string",
   skipRefused: "boolean",
   order: "string",
+  undo: "boolean or string",
 };
 
 export class InputSender {

@@ -7,8 +7,10 @@ import { versionNotices } from "../../app/version-ambiguities.js";
 import { coded, requireKind, requireOptions } from "../../border.js";
 import type { Upcasters, Views } from "../../definitions.js";
 import { unsentCount } from "../../keep/unsent-count.js";
+import type { Keep } from "../../messages/keep-option.js";
 import type { ClientParts } from "../client-parts.js";
 import { takeDefinitions } from "../options.js";
+import { adopt } from "./adoption.js";
 import { Commands } from "./commands.js";
 import { planOf } from "./engine-plan.js";
 import { InputSender } from "./input-sender.js";
@@ -65,6 +67,10 @@ export class LoadedClient {
 
   async export(): Promise<ReadableStream<Uint8Array>> {
     return streamOf(await this.writes.run(() => this.call("export")));
+  }
+
+  adopt(guest: Keep): Promise<void> {
+    return adopt(this, guest);
   }
 
   async define(given: { views: string | Views; upcasters?: Upcasters | undefined }): Promise<void> {

@@ -18,7 +18,8 @@ export class Seeker {
   async seek(position: number | "live"): Promise<void> {
     const { told, listeners } = this.#loaded.client.state;
     requireKind(position, 'number or "live"', "position");
-    this.target = position === "live" || counted(position, "position") >= told.head ? Infinity : position;
+    this.target =
+      position === "live" || counted(position, "position") >= told.head ? Infinity : Math.max(position, told.earliest);
     this.#moving ??= this.#follow().finally(() => {
       this.#moving = undefined;
       this.target = undefined;

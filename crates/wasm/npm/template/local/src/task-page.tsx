@@ -1,10 +1,9 @@
 import { isCommandInvalid } from "everview";
-import { useConnection, useLiveQuery } from "everview/react";
+import { useConnection, useDraft, useLiveQuery } from "everview/react";
 import { type SyntheticEvent, useState, useSyncExternalStore } from "react";
 import type { Task } from "../app.ts";
 import type { Client } from "./main.tsx";
 import { Toolbar } from "./toolbar.tsx";
-import { useDraft } from "./use-draft.ts";
 
 export interface Actions {
   db: Client;

@@ -1,7 +1,7 @@
 // The page of a signed-in user. Its rows are computed in the browser, so each change shows at once.
 
-import { useConnection, useLive } from "everview/react";
-import { useState, useSyncExternalStore } from "react";
+import { useConnection, useLive, useRejected } from "everview/react";
+import { useState } from "react";
 import { type Client, forget, useClient } from "./client.ts";
 import { DraftForm } from "./draft-form.tsx";
 import { type Login, signOut } from "./login.ts";
@@ -35,7 +35,7 @@ export default function MyPosts({ login }: { login: Login }) {
 
 function SyncStatus({ db }: { db: Client }) {
   const { status, problem, pending, outdated } = useConnection(db);
-  const rejected = useSyncExternalStore(db.subscribe, () => db.rejected);
+  const rejected = useRejected(db);
   const connection = status === "live" ? "Connected" : problem ? `Not connected: ${problem}` : "Connecting…";
   return (
     <>
