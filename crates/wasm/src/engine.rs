@@ -356,6 +356,15 @@ pub fn earliest_position(engine: &Engine) -> f64 {
     number(engine.inner.log().earliest())
 }
 
+/// Throws `argument-invalid` if an expected change of a row names no row.
+///
+/// @internal
+#[wasm_bindgen(js_name = requireExpectedRows)]
+pub fn require_expected_rows(engine: &Engine, stream: &str, expected: &str) -> Result<(), JsValue> {
+    let problem = everview_sync::client::Predictions::unusable_row(&engine.inner, stream, expected);
+    problem.map_or(Ok(()), Err).map_err(with_code(Code::ArgumentInvalid))
+}
+
 /// Returns the text of an engine's definitions, for `everview/devtools`.
 ///
 /// @internal

@@ -22,7 +22,7 @@ pub(crate) fn known_columns(columns: &[String]) -> String {
         columns.iter().map(String::as_str).filter(|name| *name != STATE_INDEX).collect();
     let mut list = if shown.is_empty() { "none".into() } else { shown.join(", ") };
     if shown.len() < columns.len() {
-        list += " (add other fields to the `columns` of the projection)";
+        list += " (add other fields to the `columns` of the view)";
     }
     list
 }

@@ -278,6 +278,9 @@ impl Client {
         notices.extend(self.snapshot.notice());
         notices.extend(self.backend.notice.clone());
         notices.extend(self.backend.unfound.iter().map(super::backend::MappedField::notice));
+        notices.extend(self.backend.unlisted_columns.iter().map(|(view, column)| {
+            format!("no row of the table `{view}` has the field `{column}`, so that column is NULL")
+        }));
         notices
     }
 

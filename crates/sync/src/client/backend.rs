@@ -184,6 +184,8 @@ pub(super) struct BackendState {
     missing: Vec<(String, String)>,
     /// A view whose rows `start` has returned, and a column that none of them had.
     lacking_column: Option<(String, String)>,
+    /// Tables, each with a column that no row of its last whole list had.
+    pub(super) unlisted_columns: Vec<(String, String)>,
     /// The end of the events that the engine has.
     pub(super) tail: LogTail,
     catch_up: Option<CatchUp>,

@@ -205,6 +205,12 @@ impl Predictions {
         Command { command_type: EXPECTED.into(), data: events, ..command }
     }
 
+    /// Returns a sentence about the first expected change of a row that names no row.
+    #[doc(hidden)]
+    pub fn unusable_row(engine: &Engine, stream: &str, expected: &str) -> Option<String> {
+        rows::unusable_row(engine, stream, expected)
+    }
+
     /// Returns true if events are predicted for the command with this key.
     pub fn is_shown(&self, key: &str) -> bool {
         self.shown.iter().any(|shown| shown.key == key)

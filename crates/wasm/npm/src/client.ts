@@ -260,7 +260,8 @@ export class Everview<Types extends AppTypes = any> {
   async adopt(keep: Keep): Promise<void> {
     requireKind(keep, "string or object", "keep");
     const guest = takeKeep(keep);
-    return this.#link.run((loaded) => loaded.adopt(guest));
+    await this.#link.run((loaded) => loaded.adopt(guest));
+    await forget(guest, false);
   }
 
   /**

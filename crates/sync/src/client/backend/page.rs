@@ -62,7 +62,7 @@ pub struct PageError(#[from] PageProblem);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum PageProblem {
-    #[error("expected JSON, found `{found}`: {error}")]
+    #[error("expected events or rows in JSON, found `{found}`: {error}")]
     Json { error: JsonError, found: String },
     #[error("expected a response in UTF-8, found another byte at {offset}")]
     NotUtf8 { offset: usize },

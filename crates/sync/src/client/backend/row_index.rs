@@ -11,7 +11,7 @@ use everview_core::json::{Json, quote};
 use everview_core::rows::{ROW_STREAM, row_type, view_of_type};
 use everview_core::{Digest, Engine, Event, Log, Position, Value};
 use foldhash::fast::FixedState;
-use hashbrown::{HashMap, HashSet};
+use hashbrown::HashMap;
 
 use super::page::{PageProblem, excerpt};
 use super::tail::value_digest;
@@ -255,13 +255,17 @@ impl Comparison<'_> {
 
     /// Returns the deletions of the rows that no page has named, in the order of the log.
     fn unseen_deletions(&self) -> Vec<String> {
-        let all = self.rows.by_key.values().map(|(position, _)| *position);
-        let unseen: HashSet<_, FixedState> =
-            all.filter(|it| !self.seen.contains_key(&RowId::Known(*it))).collect();
-        // A sort would add to every page's download.
-        let last = if unseen.is_empty() { 0 } else { self.engine.head().get() };
-        let in_order = (1..=last).map(Position::new).filter(|position| unseen.contains(position));
-        in_order.filter_map(|position| self.deletion(position)).collect()
+        // A sort or a set would add to every page's download.
+        let mut is_unseen = Vec::new();
+        for (position, _) in self.rows.by_key.values() {
+            if !self.seen.contains_key(&RowId::Known(*position)) {
+                let at = position.get() as usize;
+                is_unseen.resize(is_unseen.len().max(at + 1), false);
+                is_unseen[at] = true;
+            }
+        }
+        let unseen = (0..).zip(is_unseen).filter(|(_, is_unseen)| *is_unseen);
+        unseen.filter_map(|(at, _)| self.deletion(Position::new(at))).collect()
     }
 
     fn deletion(&self, position: Position) -> Option<String> {

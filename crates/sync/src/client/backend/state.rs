@@ -13,13 +13,11 @@ use everview_core::rows::START_TYPE;
 use everview_core::{
     Digest, Engine, Position, STATE_INDEX, SourceGaps, TableDefinition, View, ViewDefinition,
 };
-use foldhash::fast::FixedState;
-use hashbrown::HashSet;
 
 use super::catch_up::CatchUp;
 use super::lists::parse;
 use super::page::{PageProblem, unexpected};
-use super::row_index::{RowEvent, RowIndex, view_of};
+use super::row_index::{RowEvent, RowIndex, RowPage, view_of};
 use crate::client::{Client, Phase};
 use crate::wire::{MirrorError, write_line};
 
@@ -45,10 +43,11 @@ fn has_only_rows(engine: &Engine, view: &str) -> bool {
 }
 
 /// Returns a column that no row has. A row may leave out a value that is null, but a whole state should not.
-fn lacking_column(engine: &Engine, view: &str, rows: Json<'_>) -> Option<String> {
-    rows.elements().next().filter(|_| !has_only_rows(engine, view))?;
+fn lacking_column(engine: &Engine, view: &str, pages: &[RowPage<'_>]) -> Option<String> {
+    let rows = || pages.iter().flat_map(|(rows, _)| rows.elements());
+    rows().next()?;
     let mut columns = engine.view(view)?.columns().iter().filter(|name| *name != STATE_INDEX);
-    columns.find(|name| rows.elements().all(|row| row.get(name).is_none())).cloned()
+    columns.find(|name| rows().all(|row| row.get(name).is_none())).cloned()
 }
 
 /// Returns the first event. `rest` has the other members of its data.
@@ -115,13 +114,14 @@ impl Client {
             if !list.text().starts_with('[') {
                 return Err(of_view(unexpected("a list of rows", list)));
             }
-            if let Some(column) = lacking_column(engine, &view, list) {
+            let pages = [(list, Json::NULL)];
+            if !has_only_rows(engine, &view)
+                && let Some(column) = lacking_column(engine, &view, &pages)
+            {
                 self.backend.lacking_column = Some((view.into(), column));
                 continue;
             }
-            index
-                .compare(engine, &view, (&[(list, Json::NULL)], true), &mut events)
-                .map_err(of_view)?;
+            index.compare(engine, &view, (&pages, true), &mut events).map_err(of_view)?;
             views.push(String::from(view));
         }
         for list in core::mem::take(&mut catch_up.lists) {
@@ -133,6 +133,12 @@ impl Client {
             index
                 .compare(engine, &list.view, (&pages, list.is_whole), &mut events)
                 .map_err(of_table)?;
+            if list.is_whole {
+                let unlisted = &mut self.backend.unlisted_columns;
+                unlisted.retain(|(view, _)| *view != list.view);
+                let column = lacking_column(engine, &list.view, &pages);
+                unlisted.extend(column.map(|column| (list.view.clone(), column)));
+            }
             catch_up.tail.set_list_cursor(&list.view, list.cursor.clone());
             views.push(list.view);
         }
@@ -237,20 +243,20 @@ impl Client {
         let last = Position::new(log.head().get().saturating_sub(KEPT_EVENTS)).max(log.earliest());
         let start = log.start().unwrap_or_default();
         let mut index = RowIndex::default();
-        let mut dropped = HashSet::<Position, FixedState>::default();
+        let mut is_dropped = alloc::vec![false; log.head().get() as usize + 1];
         for event in log.after(Position::START).take_while(|event| event.position <= last) {
-            dropped.extend(index.add(&event));
-            let is_deletion =
-                || Json::parse(&event.data).is_ok_and(|data| data.get("row").is_none());
-            if view_of(&event).is_some() && is_deletion() {
-                dropped.insert(event.position);
+            if let Some(superseded) = index.add(&event) {
+                is_dropped[superseded.get() as usize] = true;
             }
+            is_dropped[event.position.get() as usize] = view_of(&event).is_some()
+                && Json::parse(&event.data).is_ok_and(|data| data.get("row").is_none());
         }
-        let count = dropped.len() as u64;
+        let count = is_dropped.iter().filter(|it| **it).count() as u64;
         let mut lines = String::new();
         start_event(last.get() - count, start.split_once(',').unwrap_or_default().1)
             .write(1, &mut lines);
-        let kept = log.after(Position::new(1)).filter(|event| !dropped.contains(&event.position));
+        let kept =
+            log.after(Position::new(1)).filter(|event| !is_dropped[event.position.get() as usize]);
         for (position, event) in (2..).zip(kept) {
             if view_of(&event).is_some() {
                 RowEvent { event_type: event.event_type.into(), data: event.data.into() }

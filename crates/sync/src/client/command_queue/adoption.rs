@@ -7,11 +7,14 @@
 use alloc::string::String;
 
 use everview_core::json::Json;
-use everview_core::{Command, Log, Position};
+use everview_core::{Command, Event, Log, Position};
 
 use crate::client::pending_request::text_at;
 
 const ADOPT_TYPE: &str = "everview.Adopt";
+
+/// An event of this type has the `ids` of events that the account has, although `pull` may never return them.
+const ADOPTED_TYPE: &str = "everview.Adopted";
 
 pub(super) const LACKS_EARLIER_PART: &str =
     "`pull` has not returned the events of the part before it";
@@ -25,5 +28,13 @@ pub(super) fn awaited_event(command: &Command) -> Option<String> {
 /// Searches from the end, where such an event nearly always is.
 pub(super) fn has_event(log: &Log, id: &str) -> bool {
     let mut positions = (log.base().get() + 1..=log.head().get()).rev().map(Position::new);
-    positions.any(|position| log.get(position).is_some_and(|event| event.id == id))
+    let tells = |event: Event<'_>| {
+        event.id == id || event.event_type == ADOPTED_TYPE && names(&event.data, id)
+    };
+    positions.any(|position| log.get(position).is_some_and(tells))
+}
+
+fn names(data: &str, id: &str) -> bool {
+    let ids = Json::parse(data).ok().and_then(|data| data.get("ids")).unwrap_or(Json::NULL);
+    ids.elements().any(|it| it.as_str().is_some_and(|it| it == id))
 }

@@ -1,5 +1,6 @@
 //! Turns the expected change of a row, `{ table, set }` or `{ table, delete }`, into its row event.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -22,18 +23,37 @@ pub(super) fn with_row_events(engine: &Engine, stream: &str, expected: &str) -> 
     Some(all + "]")
 }
 
-/// Without a key of the right form, the view refuses the event. So it is hidden like any other that does not fit.
+/// Returns a sentence about the first change in such a list that names no row.
+pub(super) fn unusable_row(engine: &Engine, stream: &str, expected: &str) -> Option<String> {
+    Json::parse(expected).ok()?.elements().find_map(|entry| {
+        let view = entry.get("table")?.as_str()?;
+        let Some(fields) = engine.key_fields(&view) else {
+            return Some(format!("expected a table as the `table` of `expect`, found `{view}`"));
+        };
+        let fields_text = fields.join(", ");
+        key_of(entry, stream, &fields).is_none().then(|| {
+            format!("expected the key of a row of `{view}` ({fields_text}) in `key` or `set` of `expect`")
+        })
+    })
+}
+
+fn key_of(entry: Json<'_>, stream: &str, fields: &[String]) -> Option<String> {
+    if let Some(given) = entry.get("key") {
+        return key_from(given, fields);
+    }
+    let of_stream = || {
+        let mut key = String::from("[");
+        quote(stream, &mut key);
+        (fields.len() == 1).then(|| key + "]")
+    };
+    entry.get("set").and_then(|set| key_in(set, fields)).or_else(of_stream)
+}
+
+/// A command that an earlier release has stored may name no row. Its event is hidden like any that does not fit.
 fn row_event(engine: &Engine, view: &str, stream: &str, entry: Json<'_>) -> String {
     let fields = engine.key_fields(view).unwrap_or_default();
     let set = entry.get("set");
-    let key = match entry.get("key") {
-        Some(given) => key_from(given, &fields).unwrap_or_else(|| "[]".into()),
-        None => set.and_then(|set| key_in(set, &fields)).unwrap_or_else(|| {
-            let mut key = String::from("[");
-            quote(stream, &mut key);
-            key + "]"
-        }),
-    };
+    let key = key_of(entry, stream, &fields).unwrap_or_else(|| "[]".into());
     let mut event = String::from("{\"type\":");
     quote(&row_type(view), &mut event);
     event.extend([",\"stream\":\"", ROW_STREAM, "\",\"data\":{\"key\":", &key]);

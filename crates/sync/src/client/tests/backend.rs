@@ -164,7 +164,7 @@ fn a_faulty_page_is_explained_and_changes_nothing() {
     let ending =
         |last: String| page(&[event(2), with(&event(3), r#""commandKey":"k1""#), last], false);
     for (faulty, problem) in [
-        ("<html>Bad gateway".into(), "expected JSON, found `<html>Bad gateway`"),
+        ("<html>Bad gateway".into(), "expected events or rows in JSON, found `<html>Bad gateway`"),
         (r#"{"error":"down"}"#.into(), r#"the list `events`, found `{"error":"down"}`"#),
         (r#"{"events":[]}"#.into(), "`hasMore`"),
         (ending("7".into()), "a `cursor`, found `7`"),

@@ -141,7 +141,7 @@ type OrCell<Value> = [Value] extends [never] ? Cell : Value;
 
 type TableRow<View, Events, Plain> = string extends keyof Plain
   ? Plain
-  : View extends { columns: readonly unknown[] }
+  : View extends { columns: readonly unknown[] } | Table<unknown>
     ? Plain
     : View extends { on: infer On }
       ? { [Column in keyof Plain]: Converted<View, Column, ColumnOf<View, On, Column, Events>> }

@@ -206,7 +206,12 @@ function rowReducerOf({ key, initial }: Reducer): Reducer {
     if (set && state === null && !mayInsert) return state;
     const fields: Record<string, unknown> = { ...(set && fieldsOf(state ?? initial?.() ?? {})), ...(row ?? set) };
     const isValue = "value" in fields && Object.keys(fields).every((name) => name === "id" || name === "value");
-    return isValue && !hasFields(initial?.()) ? fields.value : fields;
+    if (!isValue) return fields;
+    const example = initial?.() ?? (set ? state : null);
+    if (example !== null) return hasFields(example) ? fields : fields.value;
+    throw new TypeError(
+      "the state of a row `{ id, value }` may be `value` or `{ value }`: give the projection an `initial`",
+    );
   };
   return { key, evolve, initial: undefined };
 }

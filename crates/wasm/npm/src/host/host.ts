@@ -12,6 +12,7 @@ import {
   eventLines,
   notePosted,
   quarantineNotices,
+  requireExpectedRows,
   ruleExceptions,
 } from "../engine/bindings.js";
 import { EngineSetup } from "../engine/engine-setup.js";
@@ -258,11 +259,13 @@ export class Host implements HostCalls {
   }
 
   send(wait: number, submitted: Submitted): Promise<Outcome> {
+    if (submitted.expected) requireExpectedRows(this.#mode.engine, submitted.command.stream, submitted.expected);
     const login = this.#waits.login(wait);
     return this.#waits.during(wait, (signal) => this.#mode.send(submitted, { signal, login }));
   }
 
   show(command: Command, expected: string | undefined): Outcome | undefined {
+    if (expected) requireExpectedRows(this.#mode.engine, command.stream, expected);
     const rejection = this.#mode.showPosted(command, expected);
     if (rejection === undefined) this.#context.offline.outbox.list(command);
     return rejection;

@@ -23,6 +23,8 @@ export interface SendCall {
   signal: AbortSignal | undefined;
   /** True if it waits on the page for an earlier write. */
   isHeld: boolean;
+  /** True if that write is of commands too, which must be stored first. */
+  isPreparing: boolean | undefined;
   /** Makes the call throw `aborted`. */
   abort(): void;
 }
@@ -83,7 +85,7 @@ export class CommandHandover {
     };
     this.#entries.add(entry);
     if (entry.isEarly) {
-      this.#write([entry]);
+      if (!sending.isPreparing) this.#write([entry]);
       this.#notify();
     }
     try {

@@ -1,3 +1,4 @@
+import type { Unknown } from "../app/typing.js";
 import type { Command } from "../exports.js";
 import type { FieldIssue } from "./field-issue.js";
 
@@ -46,7 +47,7 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "reject
   /** All problems of the data, if the node has listed them. */
   readonly issues?: readonly FieldIssue[];
   /** The data that a rule or a backend has given with its rejection. */
-  readonly details?: unknown;
+  readonly details?: Unknown;
 }
 
 /** The state of the storage of `keep`. */

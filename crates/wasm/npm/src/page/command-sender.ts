@@ -43,8 +43,8 @@ export class CommandSender {
     const { link, handover, following } = this.#client;
     const outcome = await link.during(signal, (wait) => {
       const login = currentLogin(following.token);
-      const isHeld = link.loaded?.writes.isHeld === true;
-      const call = { submitted, login, signal, abort: () => link.abort(wait), isHeld };
+      const { isHeld = false, isPreparing } = link.loaded?.writes ?? {};
+      const call = { submitted, login, signal, abort: () => link.abort(wait), isHeld, isPreparing };
       const answer = link.run(({ commands }) => commands.send(type, wait, call), wait);
       return handover.track(call, answer);
     });

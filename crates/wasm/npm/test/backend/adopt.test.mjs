@@ -87,7 +87,7 @@ describe("adopt", { concurrency: true }, () => {
 
   for (const [decision, code] of [
     ["reject", "command-rejected"],
-    ["ignore", "command-rejected"],
+    ["ignore", "adoption-incomplete"],
     ["ignore the last", "adoption-incomplete"],
   ]) {
     test(`keeps the log if the backend should ${decision} part, and resumes in order`, async (context) => {
@@ -107,6 +107,41 @@ describe("adopt", { concurrency: true }, () => {
       assert.deepEqual(amountsOf(bank.log), upTo(count + 1));
     });
   }
+
+  test("comes before a command that is sent right after the call", async (context) => {
+    const guest = await guestWith(context, [deposited(1), deposited(2)]);
+    const bank = new AdoptingBank();
+    const { db, deposit } = await follow(context, bank, { keep: newKeep() });
+    await Promise.all([deposit(9), db.adopt(guest.keep), deposit(3)]);
+    assert.deepEqual(amountsOf(bank.log), [9, 1, 2, 3]);
+  });
+
+  test("ends when a backend that starts from a state names the events that it has already", async (context) => {
+    const guest = await guestWith(
+      context,
+      upTo(1_200).map((it) => deposited(it)),
+    );
+    const log = [];
+    const sum = () => log.reduce((sum, { data }) => sum + (data.cents ?? 0), 0);
+    const backend = {
+      name: "bank",
+      start: () => ({ cursor: log.length, rows: { accounts: [{ subject: "ann", cents: sum() }] } }),
+      pull: (after) => ({ events: log.slice(after), cursor: log.length, hasMore: false }),
+      push({ data: { events }, key }) {
+        const ids = events.map(({ id }) => id).filter((id) => log.some((event) => event.id === id));
+        if (ids.length > 0 && isTelling) log.push({ id: key, type: "everview.Adopted", data: { ids } });
+        log.push(...events.filter(({ id }) => !ids.includes(id)));
+      },
+    };
+    let isTelling = false;
+    log.push(...(await exported(guest.db)).trim().split("\n").slice(0, 1_100).map(JSON.parse));
+    const { db, balance } = await follow(context, backend);
+    await assert.rejects(db.adopt(guest.keep), { code: "adoption-incomplete", message: /everview.Adopted/ });
+    isTelling = true;
+    await db.adopt(guest.keep);
+    assert.deepEqual([sum(), balance()], [720_600, 720_600]);
+    assert.equal(await exported(await reopened(context, guest.keep)), "");
+  });
 
   test("does not take an event of the account for the guest's, if both have a plain id", async (context) => {
     const guest = await guestWith(context, [deposited(2, { id: "1" }), deposited(4, { id: "1", source: "/file" })]);

@@ -205,6 +205,19 @@ describe("a feed with a state", { concurrency: true }, () => {
     assert.deepEqual([...types], ["Deposited"]);
   });
 
+  test("a state with only a `value` is never guessed", async (context) => {
+    const options = { key: ({ subject }) => subject, evolve: (state) => ({ value: (state?.value ?? 0) + 1 }) };
+    const counts = { vague: projection(options), plain: projection({ ...options, initial: () => ({ value: 0 }) }) };
+    const feed = new Feed();
+    const rows = [{ id: "ann", value: 4 }];
+    feed.rowsOf = () => ({ vague: rows, plain: rows, accounts: [] });
+    const { db, deposit } = await follow(context, feed, { views: { ...views, ...counts } });
+    await deposit(1);
+    assert.deepEqual(await db.query({ view: "plain" }), [{ id: "ann", value: 5 }]);
+    await assert.rejects(db.query({ view: "vague" }), { code: "row-stale" });
+    assert.match((await db.ignored()).join(), /give the projection an `initial`/);
+  });
+
   test("an event outside the stream of rows brings no row", async (context) => {
     const data = { key: ["ann"], row: { subject: "ann", cents: 1_000 } };
     const events = [{ id: "1", type: "everview.rows.accounts", subject: "ann", data }];

@@ -84,6 +84,23 @@ describe("the tables of a backend", { concurrency: true }, () => {
     assert.deepEqual(await db.ignored(), []);
   });
 
+  test("a column that no row has, and an `expect` that names no row, are reported", async (context) => {
+    const api = new Api([{ id: 1, cnts: 1 }]);
+    const { db } = await follow(context, api, { views: { ...views, pairs: table({ key: ["a", "b"] }) } });
+    assert.deepEqual(await db.ignored(), [
+      "no row of the table `spendings` has the field `cents`, so that column is NULL",
+    ]);
+    api.rows.push({ id: 2, cents: 1 });
+    await api.refresh();
+    assert.deepEqual(await db.ignored(), []);
+    for (const [table, message] of Object.entries({ spending: /found `spending`/, pairs: /`pairs` \(a, b\)/ }))
+      await assert.rejects(db.send("Edit", "1", {}, { expect: { table, set: {} } }), {
+        code: "argument-invalid",
+        message,
+      });
+    assert.deepEqual([api.pushes, db.pending], [[], []]);
+  });
+
   test("edits show at once, cause no reload, and leave other rows as they are", async (context) => {
     const api = new Api([{ id: 1, cents: 1, note: "a" }, ...rowsOf(3).slice(1)]);
     const { db, live, edit, total } = await follow(context, api);
@@ -128,7 +145,7 @@ describe("the tables of a backend", { concurrency: true }, () => {
   for (const [name, [list, message, isDoubted]] of Object.entries({
     throws: [() => Promise.reject(new Error("down")), /`tables` of `api` has failed: spendings: down/],
     "is an error": [() => new Response("[]", { status: 503 }), /503/],
-    "is cut off": [() => new Response('[{"id":1,"cents":1},{"id'), /expected JSON/],
+    "is cut off": [() => new Response('[{"id":1,"cents":1},{"id'), /in JSON/],
     "is a partial response": [() => new Response("[]", { status: 206 }), /one page of several/],
     "links to a next page": [() => new Response("[]", link), /one page of several/],
     "is a page of another form": [() => ({ rows: [], next: 2 }), /a list of all rows/],

@@ -62,6 +62,14 @@ export async function withEvents(type: string): Promise<void> {
   await db.send("Spend", "a", {}, { expect: { type: "Spent", data: { euros: 1 } } });
 }
 
+export async function withBoth(): Promise<Spending> {
+  const db = await Everview.open({ app: defineApp({ events, views: { spendings: table<Spending>({ key: "id" }) } }) });
+  void db.rejected[0].details?.field;
+  // @ts-expect-error
+  await db.send("Edit", "1", {}, { expect: { table: "spendings", set: { cents: "1" } } });
+  return (await db.query({ view: "spendings" }))[0];
+}
+
 export async function generic<Types extends AppTypes>(db: Everview<Types>): Promise<void> {
   await db.add({ type: "Any", data: { euros: 1 } });
 }

@@ -6,7 +6,6 @@
 import { dataJson, exactJson, parseExact } from "../../app/exact-json.js";
 import { coded } from "../../border.js";
 import { nameOf, placeOf } from "../../keep/encrypted-store.js";
-import { forget } from "../../keep/forget.js";
 import { ADOPT_TYPE, type AdoptedEvent, type Adoption } from "../../messages/backend.js";
 import type { Keep } from "../../messages/keep-option.js";
 import type { Submitted } from "../../messages/offline-state.js";
@@ -20,29 +19,53 @@ const MAX_PART_BYTES = 90_000;
 /** The ids that `newId` makes, and UUIDs. Another one, such as "1", may be that of another event in the account. */
 const RANDOM_ID = /(?=[a-z]*\d)[\da-z]{15,}-\d|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/i;
 
+/** An event of this type has the `ids` of events that the account has, although `pull` may never return them. */
+const ADOPTED_TYPE = "everview.Adopted";
+
+/** What is left to do. */
+interface Plan {
+  seal: number | undefined;
+  parts: Adoption[];
+  commands: Submitted[];
+}
+
+/** Resolves when the account has all events for good, so that the local log can be deleted. */
 export async function adopt(loaded: LoadedClient, guest: Keep): Promise<void> {
-  const { call, client } = loaded;
+  const { call, client, writes } = loaded;
   requireAdopter(loaded, guest);
   let sentSeal: number | undefined;
-  for (;;) {
-    const { seal, chunks } = await call("sealLog", guest, true);
-    try {
-      const events = await withOwnIds(eventsIn(chunks));
-      const known = new Set(eventsIn(await call("export")).map(({ id }) => id));
-      const missing = events.filter(({ id }) => !known.has(id));
-      if (missing.length === 0) break;
-      if (seal === sentSeal) throw incomplete(missing, events.length);
-      sentSeal = seal;
-      await sendAll(loaded, await Promise.all(partsOf(events, known).map((part) => commandOf(part, seal))));
-    } catch (error) {
-      // The stored commands of a closed client go on at the next visit.
-      if (!client.link.ended && Object(error).code !== "closed") await call("sealLog", guest, false);
-      throw error;
+  const send = (plan: Plan) => {
+    if (plan.parts.length === 0) return undefined;
+    if (plan.seal === sentSeal) throw incomplete(plan.parts[0].events[0].id);
+    sentSeal = plan.seal;
+    // The queue is held only until the parts are in it.
+    return { sent: sendAll(loaded, plan) };
+  };
+  try {
+    for (;;) {
+      const attempt = await writes.runPrepared(() => planOf(loaded, guest), send);
+      if (!attempt) break;
+      await attempt.sent;
     }
+  } catch (error) {
+    // The stored commands of a closed client go on at the next visit.
+    if (!client.link.ended && Object(error).code !== "closed") await call("sealLog", guest, false);
+    throw error;
   }
   await dismissParts(loaded);
   await call("save");
-  await forget(guest, false);
+}
+
+async function planOf(loaded: LoadedClient, guest: Keep): Promise<Plan> {
+  const { seal, chunks } = await loaded.call("sealLog", guest, true);
+  const events = await withOwnIds(eventsIn(chunks));
+  const parts = events.length === 0 ? [] : partsOf(events, await knownIds(loaded));
+  return { seal, parts, commands: await Promise.all(parts.map((part) => commandOf(part, seal))) };
+}
+
+async function knownIds({ call }: LoadedClient): Promise<Set<string>> {
+  const events = eventsIn(await call("export"));
+  return new Set(events.flatMap(({ id, type, data }) => (type === ADOPTED_TYPE ? Object(data).ids : id)));
 }
 
 function requireAdopter({ client }: LoadedClient, guest: Keep): void {
@@ -56,9 +79,12 @@ function requireAdopter({ client }: LoadedClient, guest: Keep): void {
   }
 }
 
-function incomplete([first, ...others]: AdoptedEvent[], total: number): Error {
-  const found = `${others.length + 1} of ${total} events, such as the one with the id \`${first.id}\``;
-  return coded("adoption-incomplete", `the local log stays, since \`pull\` has not returned ${found}`);
+function incomplete(id: string): Error {
+  const remedy = `If the backend has it but has trimmed it, let it append an event \`${ADOPTED_TYPE}\``;
+  return coded(
+    "adoption-incomplete",
+    `the local log stays, since \`pull\` has not returned the event \`${id}\`. ${remedy}`,
+  );
 }
 
 function eventsIn(chunks: Uint8Array[]): AdoptedEvent[] {
@@ -109,15 +135,23 @@ async function commandOf(part: Adoption, seal: number | undefined): Promise<Subm
   };
 }
 
-async function sendAll(loaded: LoadedClient, parts: Submitted[]): Promise<void> {
+async function sendAll(loaded: LoadedClient, { parts, commands: all }: Plan): Promise<void> {
   const { commands, link } = loaded.client;
+  let failed: Adoption | undefined;
+  const send = (command: Submitted, at: number) =>
+    commands.decide(ADOPT_TYPE, command).catch((error) => {
+      failed ??= parts[at];
+      throw error;
+    });
   try {
-    await Promise.all(parts.map((part) => commands.decide(ADOPT_TYPE, part)));
+    await Promise.all(all.map(send));
   } catch (error) {
     if (link.ended || Object(error).code === "closed") throw error;
-    await Promise.allSettled(parts.map(({ command }) => commands.withdraw(command.key)));
+    await Promise.allSettled(all.map(({ command }) => commands.withdraw(command.key)));
     await dismissParts(loaded);
-    throw error;
+    // The client itself rejects a part if the one before it has not come back.
+    const after = Object(error).code === "command-rejected" ? failed?.after : undefined;
+    throw after === undefined || (await knownIds(loaded)).has(after) ? error : incomplete(after);
   }
 }
 

@@ -133,7 +133,7 @@ function rejectionOf(outcome: unknown): string | undefined {
     outcome.constructor === Object && Object.keys(outcome).every((name) => name === "rejected" || name === "details");
   const isSuccess = status === undefined ? ok === true : ok !== false && status >= 200 && status < 300;
   if (isOutcome || isSuccess) return undefined;
-  const found = status === undefined ? messageOf(outcome).slice(0, 60) : `a response with the status ${status}`;
+  const found = typeof status === "number" ? `a response with the status ${status}` : messageOf(outcome).slice(0, 60);
   throw new Error(`expected nothing, { rejected } or a successful response from \`push\`, found ${found}`);
 }
 

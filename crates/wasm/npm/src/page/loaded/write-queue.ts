@@ -15,6 +15,8 @@ interface WaitingWrite {
 export class WriteQueue {
   /** True while a write would have to wait. */
   isHeld = false;
+  /** True while the writes that hold it are not stored yet. A command that was stored now would come before them. */
+  isPreparing = false;
   #waiting = new Set<WaitingWrite>();
 
   /** Starts a write after all earlier ones. If a signal or `withdraw` ends its wait, it throws `aborted`, and never starts. */
@@ -46,6 +48,23 @@ export class WriteQueue {
     return result.finally(() => {
       this.isHeld = false;
       for (const { start } of this.#waiting) if (!this.isHeld) start();
+    });
+  }
+
+  /** Takes a turn for writes that need a preparation. `write` starts them ahead of all that are called meanwhile. */
+  runPrepared<Prepared, Result>(prepare: () => Promise<Prepared>, write: (it: Prepared) => Result): Promise<Result> {
+    const writeFirst = (prepared: Prepared) => {
+      this.isHeld = false;
+      try {
+        return write(prepared);
+      } finally {
+        this.isHeld = true;
+      }
+    };
+    return this.run(() => {
+      this.isPreparing = true;
+      const prepared = prepare().finally(() => (this.isPreparing = false));
+      return this.hold(prepared.then(writeFirst));
     });
   }
 
