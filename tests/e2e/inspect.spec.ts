@@ -3,7 +3,7 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
-import { editor, go, press, source, timeBar, where } from "./dashboard.js";
+import { cells, editor, go, press, source, timeBar, where } from "./dashboard.js";
 import {
   fill,
   openDashboard,
@@ -226,4 +226,24 @@ test("the dashboard says when the page is silent, gone, or cut off by its opener
   await startShop(page, baseURL, true);
   const isolated = await openDashboard(page);
   await expect(isolated.locator("#page-said")).toContainText("“Cross-Origin-Opener-Policy: same-origin”");
+});
+
+test("the rows of an API have a past too", { tag: "@quick" }, async ({ page, origin, baseURL }) => {
+  await page.goto(origin);
+  await page.evaluate(async (dashboard) => {
+    const load = (name: string) => import(`/${name}.js`);
+    const [{ Everview }, { table }, { inspect }] = await Promise.all(["everview", "app", "devtools"].map(load));
+    const total = { sql: "SELECT SUM(cents) AS cents FROM spendings" };
+    const db = await Everview.open({ views: { spendings: table({ key: "id", columns: ["cents"] }), total } });
+    const rows = [1, 2].map((id) => ({ id, cents: 100 * id, note: "tea" }));
+    await db.follow({ name: "api", tables: { spendings: () => rows }, push: () => void rows.pop() });
+    await db.send("Delete", "2");
+    inspect(db, { dashboard });
+  }, baseURL);
+  const dashboard = await openDashboard(page);
+  await expect(where(dashboard)).toHaveText(/Live/);
+  await showRoute(dashboard, "#/views/spendings?as=table");
+  await expect.poll(async () => (await cells(dashboard)).map((row) => row.slice(0, 2))).toEqual([["1", "100"]]);
+  await showRoute(dashboard, "#/views/total?as=table&at=3");
+  await expect.poll(() => cells(dashboard)).toEqual([["300"]]);
 });

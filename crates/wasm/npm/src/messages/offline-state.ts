@@ -1,4 +1,3 @@
-import type { Unknown } from "../app/typing.js";
 import type { Command } from "../exports.js";
 import type { FieldIssue } from "./field-issue.js";
 
@@ -47,7 +46,8 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "reject
   /** All problems of the data, if the node has listed them. */
   readonly issues?: readonly FieldIssue[];
   /** The data that a rule or a backend has given with its rejection. */
-  readonly details?: Unknown;
+  // biome-ignore lint/suspicious/noExplicitAny: a form reads its fields, as it does on the error of `send`
+  readonly details?: any;
 }
 
 /** The state of the storage of `keep`. */
