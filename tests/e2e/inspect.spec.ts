@@ -243,7 +243,7 @@ test("the rows of an API have a past too", { tag: "@quick" }, async ({ page, ori
   const dashboard = await openDashboard(page);
   await expect(where(dashboard)).toHaveText(/Live/);
   await showRoute(dashboard, "#/views/spendings?as=table");
-  await expect.poll(async () => (await cells(dashboard)).map((row) => row.slice(0, 2))).toEqual([["1", "100"]]);
+  await expect.poll(async () => (await cells(dashboard)).map((row) => row.slice(0, 2))).toEqual([["1", "1.00"]]);
   await showRoute(dashboard, "#/views/total?as=table&at=3");
-  await expect.poll(() => cells(dashboard)).toEqual([["300"]]);
+  await expect.poll(() => cells(dashboard)).toEqual([["3.00"]]);
 });

@@ -29,7 +29,10 @@ async function expectBothAt(dashboard: Page, shop: Shop, position: number | null
 }
 
 async function hold(dashboard: Page, shop: Shop, position: number) {
-  await showRoute(dashboard, `#/streams?at=${position}`);
+  const route = `#/streams?at=${position}`;
+  // The address bar lags behind the playhead, and a browser reports no visit to the address that it shows.
+  await expect(dashboard).not.toHaveURL((url) => url.hash === route);
+  await showRoute(dashboard, route);
   await expectBothAt(dashboard, shop, position);
 }
 
