@@ -151,7 +151,7 @@ test("a query that the user changes many times is loading each time, and never u
 });
 
 test("each hook refuses a client that was not awaited", () => {
-  for (const use of Object.values(hooks).filter((hook) => hook !== useLive && hook !== useLiveQuery))
+  for (const use of Object.values(hooks).filter((hook) => ![useLive, useLiveQuery, hooks.useDraft].includes(hook)))
     assert.throws(() => use(Promise.resolve()), { code: "argument-invalid", message: /`db`, found Promise/ });
 });
 

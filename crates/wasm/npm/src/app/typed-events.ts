@@ -27,7 +27,7 @@ type Unchecked<Types> = EventName<Types> &
 type DataFor<Types, Type> =
   ChecksOf<Types> extends { eventData: infer Data }
     ? Type extends keyof Data
-      ? { type: Type } & (Record<never, never> extends Data[Type] ? { data?: Data[Type] } : { data: Data[Type] })
+      ? { type: Type; data?: Data[Type] }
       : { type: Type; data?: unknown }
     : never;
 

@@ -3,13 +3,14 @@
 // The port and the engine keep the order of single messages. So a write goes out at once, unless an earlier one takes
 // several messages, as a long input does, and holds the queue meanwhile.
 
+import { withdrawnError } from "../../keep/stored-commands.js";
 import { abortedError } from "../abortable.js";
 
 interface WaitingWrite {
   /** The key, if it is a command. */
   key: string | undefined;
   start(): void;
-  abort(): void;
+  fail(error: Error): void;
 }
 
 export class WriteQueue {
@@ -31,11 +32,12 @@ export class WriteQueue {
         leave();
         resolve(write());
       };
-      const abort = () => {
+      const fail = (error: Error) => {
         leave();
-        reject(abortedError(signal, "an earlier write has not ended"));
+        reject(error);
       };
-      const waiting = { key, start, abort };
+      const abort = () => fail(abortedError(signal, "an earlier write has not ended"));
+      const waiting = { key, start, fail };
       this.#waiting.add(waiting);
       signal?.addEventListener("abort", abort);
       if (signal?.aborted) abort();
@@ -71,7 +73,7 @@ export class WriteQueue {
   /** Ends the wait of a command. Returns false if none with the key waits here. */
   withdraw(key: string): boolean {
     const found = [...this.#waiting].filter((waiting) => waiting.key === key);
-    for (const { abort } of found) abort();
+    for (const { fail } of found) fail(withdrawnError());
     return found.length > 0;
   }
 }
