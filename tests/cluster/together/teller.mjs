@@ -20,7 +20,7 @@ export class Teller {
     this.#world = world;
   }
 
-  async start() {
+  async open() {
     const { accounts } = application({ version: 0 }).views;
     const keep = { user: "teller", folder: this.#world.bank.newPath("kept") };
     this.db = await Everview.open({ views: { accounts }, keep });

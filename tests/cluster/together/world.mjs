@@ -92,7 +92,7 @@ export class World {
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
     await this.reducerPage.start(this.bank.nodes);
-    await this.teller.start();
+    await this.teller.open();
     const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
     this.catalogue = new Rows(this.bank.nodes.map(({ url }) => `${url}/everview`)).live({
       view: "catalogue",

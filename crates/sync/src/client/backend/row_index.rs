@@ -80,6 +80,11 @@ fn identity_of(key: Json<'_>) -> String {
     identity
 }
 
+/// Returns the place of a position in a list. A log in memory has fewer events than there are addresses.
+pub(super) fn index_of(position: Position) -> usize {
+    usize::try_from(position.get()).unwrap_or(usize::MAX)
+}
+
 fn hash_of(row: Json<'_>) -> u128 {
     Digest::of(row.text().as_bytes()).to_u128()
 }
@@ -259,7 +264,7 @@ impl Comparison<'_> {
         let mut is_unseen = Vec::new();
         for (position, _) in self.rows.by_key.values() {
             if !self.seen.contains_key(&RowId::Known(*position)) {
-                let at = position.get() as usize;
+                let at = index_of(*position);
                 is_unseen.resize(is_unseen.len().max(at + 1), false);
                 is_unseen[at] = true;
             }

@@ -17,7 +17,7 @@ use everview_core::{
 use super::catch_up::CatchUp;
 use super::lists::parse;
 use super::page::{PageProblem, unexpected};
-use super::row_index::{RowEvent, RowIndex, RowPage, view_of};
+use super::row_index::{RowEvent, RowIndex, RowPage, index_of, view_of};
 use crate::client::{Client, Phase};
 use crate::wire::{MirrorError, write_line};
 
@@ -243,12 +243,12 @@ impl Client {
         let last = Position::new(log.head().get().saturating_sub(KEPT_EVENTS)).max(log.earliest());
         let start = log.start().unwrap_or_default();
         let mut index = RowIndex::default();
-        let mut is_dropped = alloc::vec![false; log.head().get() as usize + 1];
+        let mut is_dropped = alloc::vec![false; index_of(log.head()) + 1];
         for event in log.after(Position::START).take_while(|event| event.position <= last) {
             if let Some(superseded) = index.add(&event) {
-                is_dropped[superseded.get() as usize] = true;
+                is_dropped[index_of(superseded)] = true;
             }
-            is_dropped[event.position.get() as usize] = view_of(&event).is_some()
+            is_dropped[index_of(event.position)] = view_of(&event).is_some()
                 && Json::parse(&event.data).is_ok_and(|data| data.get("row").is_none());
         }
         let count = is_dropped.iter().filter(|it| **it).count() as u64;
@@ -256,7 +256,7 @@ impl Client {
         start_event(last.get() - count, start.split_once(',').unwrap_or_default().1)
             .write(1, &mut lines);
         let kept =
-            log.after(Position::new(1)).filter(|event| !is_dropped[event.position.get() as usize]);
+            log.after(Position::new(1)).filter(|event| !is_dropped[index_of(event.position)]);
         for (position, event) in (2..).zip(kept) {
             if view_of(&event).is_some() {
                 RowEvent { event_type: event.event_type.into(), data: event.data.into() }
