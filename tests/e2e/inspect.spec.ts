@@ -245,5 +245,6 @@ test("the rows of an API have a past too", { tag: "@quick" }, async ({ page, ori
   await showRoute(dashboard, "#/views/spendings?as=table");
   await expect.poll(async () => (await cells(dashboard)).map((row) => row.slice(0, 2))).toEqual([["1", "1.00"]]);
   await showRoute(dashboard, "#/views/total?as=table&at=3");
-  await expect.poll(() => cells(dashboard)).toEqual([["3.00"]]);
+  // The cell also says how much the last event has changed it.
+  await expect.poll(() => cells(dashboard)).toEqual([[expect.stringMatching(/3\.00$/)]]);
 });
