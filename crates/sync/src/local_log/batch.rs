@@ -203,7 +203,10 @@ impl LocalLog {
     /// then on.
     pub fn draft_redo(&mut self, texts: &[&str]) -> Result<Option<String>, DraftError> {
         self.require_unsealed()?;
-        let (mut lines, mut count, mut release, mut steps) = (String::new(), 0, None, 0);
+        let mut lines = String::new();
+        let mut count = 0;
+        let mut release = None;
+        let mut steps = 0;
         for (at, record) in self.next_redo().into_iter().enumerate() {
             let Ok(Record { change: Change::Step(events) | Change::Redo(events, _), .. }) =
                 Record::parse(texts.get(at).copied())

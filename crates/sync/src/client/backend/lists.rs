@@ -65,7 +65,8 @@ impl TableList {
 
     /// Takes a response. Only its form is checked here, since its rows need the engine.
     fn take(&mut self, text: String) -> Result<(), PageProblem> {
-        let (mut cursor, mut has_more) = (None, false);
+        let mut cursor = None;
+        let mut has_more = false;
         if !text.starts_with('[') {
             let page = parse(&text)?;
             if page.get("expired").and_then(Json::as_bool) == Some(true) && !self.is_whole {
@@ -83,13 +84,15 @@ impl TableList {
             if let Some(other) = page.get("deleted").filter(|it| !is_list(*it) && !it.is_null()) {
                 return Err(unexpected("a list of keys as `deleted`", other));
             }
-            (cursor, has_more) = (cursor_in(page.get("cursor"))?, flag == Some(true));
+            cursor = cursor_in(page.get("cursor"))?;
+            has_more = flag == Some(true);
             if has_more && (cursor.is_none() || cursor == self.cursor) {
                 return Err(PageProblem::CutShort);
             }
         }
         self.pages.push(text);
-        (self.cursor, self.is_complete) = (cursor, !has_more);
+        self.cursor = cursor;
+        self.is_complete = !has_more;
         Ok(())
     }
 
@@ -149,7 +152,8 @@ impl Client {
                 catch_up.lists.iter_mut().filter(|it| !it.is_complete && it.request.is_none())
             {
                 let request = *list.request.insert(self.begin_read());
-                let (table, after) = (list.view.clone(), list.cursor.clone());
+                let table = list.view.clone();
+                let after = list.cursor.clone();
                 self.backend.calls.push_back(BackendCall::List { request, table, after });
             }
         } else if self.backend.shape.lacks_pull {

@@ -49,7 +49,7 @@ fn key_of(entry: Json<'_>, stream: &str, fields: &[String]) -> Option<String> {
     entry.get("set").and_then(|set| key_in(set, fields)).or_else(of_stream)
 }
 
-/// A command that an earlier release has stored may name no row. Its event is hidden like any that does not fit.
+/// A stored command may name a table that the application no longer has. Its event is hidden like any that does not fit.
 fn row_event(engine: &Engine, view: &str, stream: &str, entry: Json<'_>) -> String {
     let fields = engine.key_fields(view).unwrap_or_default();
     let set = entry.get("set");
