@@ -247,4 +247,9 @@ test("the rows of an API have a past too", { tag: "@quick" }, async ({ page, ori
   await showRoute(dashboard, "#/views/total?as=table&at=3");
   // The cell also says how much the last event has changed it.
   await expect.poll(() => cells(dashboard)).toEqual([[expect.stringMatching(/3\.00$/)]]);
+  // Before event 3, only a part of the first list is there.
+  await showRoute(dashboard, "#/views/spendings?as=table&at=2");
+  await expect(dashboard).toHaveURL(/at=3/);
+  await expect(timeBar(dashboard)).toHaveAttribute("aria-valuemin", "3");
+  await expect.poll(async () => (await cells(dashboard)).map(([id]) => id)).toEqual(["1", "2"]);
 });

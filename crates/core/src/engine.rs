@@ -352,7 +352,7 @@ impl Engine {
     /// If a part of the spilled data cannot be read back, the playhead stops before it and stays
     /// there. See [`Engine::failure`].
     pub fn seek(&mut self, position: Position) {
-        self.seek_unsettled(position);
+        self.seek_unsettled(self.within_past(position));
         self.settle();
     }
 

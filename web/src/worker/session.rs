@@ -433,7 +433,7 @@ impl Session {
         let intake = engine.intake();
         SessionState {
             source: self.source.clone(),
-            base: log.base().get(),
+            base: log.earliest().get(),
             head: remote.map_or(log.head(), RemoteLog::end).get(),
             position,
             is_following: match self.fork_set.current() {

@@ -40,6 +40,8 @@ impl Log {
     /// Returns the data of its start, if it begins with a state.
     #[doc(hidden)]
     pub fn start(&self) -> Option<String> {
+        // Every seek asks, and the first event of a long log may be on disk.
+        self.subjects.code(ROW_STREAM)?;
         let first = Position::new(1);
         self.stream_at(first).filter(|stream| *stream == ROW_STREAM)?;
         self.get(first).filter(|it| it.event_type == START_TYPE).map(|it| it.data.into_owned())

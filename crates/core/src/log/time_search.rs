@@ -108,7 +108,7 @@ impl Log {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn at_time(&self, time: Timestamp) -> Option<AtTime> {
-        let mut first = self.base.get();
+        let mut first = self.earliest().get();
         let mut last = self.head().get();
         while first < last {
             let middle = first + (last - first).div_ceil(2);
@@ -119,7 +119,7 @@ impl Log {
             }
         }
         let position = Position::new(first);
-        if self.base > Position::START && self.latest_up_to(position).is_none() {
+        if self.earliest() > Position::START && self.latest_up_to(position).is_none() {
             return None;
         }
         let left_out = if self.is_in_order() { 0 } else { self.count_up_to(time, position) };

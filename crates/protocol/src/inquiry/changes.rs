@@ -76,7 +76,7 @@ pub enum ChangeReason {
 pub fn changes(engine: &mut Engine, position: u64) -> Option<EventChanges> {
     let at = Position::new(position);
     let log = engine.log();
-    let event = row(log, position).filter(|_| log.base() < at)?;
+    let event = row(log, position).filter(|_| log.earliest() < at)?;
     let data = log.get(at)?.data.chars().take(MAX_DATA_CHARS).collect();
     let names = own_views_first(engine);
     let mut views: Vec<ViewChanges> = Vec::new();

@@ -26,8 +26,9 @@ pub trait Ends {
 }
 
 impl Ends for Log {
+    /// The events of a first state never happened, so it counts as a snapshot.
     fn base(&self) -> Position {
-        self.base()
+        self.earliest()
     }
 
     fn head(&self) -> Position {
@@ -84,7 +85,7 @@ impl EventList {
 
     /// Removes the matches after a rewind. If the start of the log has changed, starts again.
     pub fn rewind(&mut self, log: &Log, base: Position, to: Position) {
-        if log.base() != base {
+        if log.earliest() != base {
             return self.restart();
         }
         self.scanned = self.scanned.min(to.get());
@@ -137,7 +138,9 @@ impl EventList {
     }
 
     fn match_events(&mut self, log: &Log, positions: &[u64]) {
-        let events = positions.iter().filter_map(|at| log.get(Position::new(*at)));
+        let earliest = log.earliest().get();
+        let listed = positions.iter().filter(|at| earliest < **at);
+        let events = listed.filter_map(|at| log.get(Position::new(*at)));
         let events: Vec<_> = events.filter(|event| self.lets_through(event)).collect();
         match &self.condition {
             Some(condition) => self.matches.extend(condition.matches(&events)),
@@ -284,7 +287,7 @@ pub fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
     let (mut at, begin) = match time(position) {
         Some(time) => (position, time),
         // Before the first event, the time of that event counts.
-        None if position == log.base() => (position, time(position.next())?),
+        None if position == log.earliest() => (position, time(position.next())?),
         None => return None,
     };
     let is_there = |at: Position| {
@@ -295,8 +298,8 @@ pub fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
     };
     loop {
         if milliseconds < 0 {
-            if at <= log.base() {
-                return Some(log.base().get());
+            if at <= log.earliest() {
+                return Some(log.earliest().get());
             }
             at = at.previous();
         } else {

@@ -23,7 +23,7 @@ const MAX_POSITIONS: usize = 2_000;
 /// time of its position.
 pub fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
     let mut time = |position| log.time(Position::new(position)).map(Timestamp::millis);
-    let mut all = moments_by(&mut time, (log.base().next().get(), log.head().get()), closer);
+    let mut all = moments_by(&mut time, (log.earliest().next().get(), log.head().get()), closer);
     let latest = |moment: &Moment| {
         let (time, position) = log.latest_up_to(Position::new(moment.position))?;
         Some(Moment { position: position.get(), time_ms: time.millis() })

@@ -161,7 +161,7 @@ fn derived_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<RowChang
         let diff = engine.diff(view, position.previous(), position).ok()?;
         diff.deltas.into_iter().find(|delta| delta.key == key).map(|delta| (position, delta))
     };
-    let base = engine.log().base();
+    let base = engine.log().earliest();
     let mut changes = Vec::new();
     let mut at = query.before.map_or_else(|| engine.position(), Position::new);
     if query.before.is_none() {

@@ -172,7 +172,7 @@ impl Session {
         let mut rewound = None;
         while client.has_news() && client.phase() != Phase::Closed {
             let engine = self.fork_set.root_mut();
-            let base = engine.log().base();
+            let base = engine.log().earliest();
             let position = engine.position();
             let stopped = match client.apply(engine) {
                 Ok(mirrored) => {

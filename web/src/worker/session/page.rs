@@ -233,13 +233,14 @@ impl Session {
         }
         let Some(copy) = self.mode.page().filter(|copy| copy.is_current) else { return Ok(None) };
         let engine = self.fork_set.root_mut();
+        let base = engine.log().earliest();
         let position = engine.position();
         let after = Position::new(tail.after);
         let news = if after < engine.head() { LogUpdate::Rewind(after) } else { LogUpdate::Events };
         let received = copy.receive(engine, tail);
         self.fork_set.note_rewind(after);
         self.end_forks_after(after);
-        self.follow_log(Position::START, position, news).map_err(full)?;
+        self.follow_log(base, position, news).map_err(full)?;
         received.map(|()| None)
     }
 

@@ -104,7 +104,7 @@ impl Session {
         let engine = self.fork_set.engine();
         match self.mode.remote() {
             Some(remote) => (remote.origin(), LogEnds(Position::START, remote.end())),
-            None => (engine.position().get(), LogEnds(engine.log().base(), engine.head())),
+            None => (engine.position().get(), LogEnds(engine.log().earliest(), engine.head())),
         }
     }
 

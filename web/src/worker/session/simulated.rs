@@ -112,7 +112,7 @@ impl Session {
         let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.advance(milliseconds);
         let engine = self.fork_set.root_mut();
-        let base = engine.log().base();
+        let base = engine.log().earliest();
         let position = engine.position();
         let news = cluster.feed(engine);
         // A simulation does not run long enough to fill the memory.

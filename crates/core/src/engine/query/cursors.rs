@@ -65,7 +65,7 @@ impl Engine {
         position: Position,
         reference: RowReference,
     ) -> Result<RowValues, ReadError> {
-        if self.within_log(position) != position || self.views.all[view].table.history.is_off {
+        if self.within_past(position) != position || self.views.all[view].table.history.is_off {
             return Err(CursorError::PositionMissing { position }.into());
         }
         self.fold_up_to(position);

@@ -94,8 +94,8 @@ impl Engine {
     /// Returns an error if there is no such view, or if spilled data cannot be read back.
     pub fn diff(&mut self, view: &str, from: Position, to: Position) -> Result<Diff, ReadError> {
         let number = self.views.number(view)?;
-        let from = self.within_log(from);
-        let to = self.within_log(to);
+        let from = self.within_past(from);
+        let to = self.within_past(to);
         self.fold_up_to(from.max(to));
         let playhead = self.timeline.position;
         let distance = |position: Position| position.get().abs_diff(playhead.get());

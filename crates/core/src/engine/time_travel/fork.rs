@@ -324,8 +324,8 @@ impl Engine {
         if !self.has_same_views(other) {
             return Err(CompareError::Definitions);
         }
-        let from = self.within_log(position);
-        let to = other.within_log(other_position);
+        let from = self.within_past(position);
+        let to = other.within_past(other_position);
         let parting = self.log.parting(&other.log).ok_or(CompareError::Unrelated)?;
         let parting = parting.min(from).min(to);
         let here = self.diff(view, parting, from)?;

@@ -28,6 +28,15 @@ pub struct Written {
     pub delta: Delta,
 }
 
+/// Joins the steps by which a first state was loaded, since they never happened. The row begins as they left it.
+fn begin_at(earliest: Position, written: &mut VecDeque<Written>) {
+    let loading = written.partition_point(|it| it.position <= earliest);
+    let last = written.drain(..loading).next_back();
+    if let Some(Written { delta, .. }) = last.filter(|it| it.delta.after.is_some()) {
+        written.push_front(Written { position: earliest, delta: Delta { before: None, ..delta } });
+    }
+}
+
 impl Engine {
     /// Returns the `latest` latest changes of the row with this key, up to the playhead. A row that
     /// never existed has no history.
@@ -98,6 +107,7 @@ impl Engine {
         };
         self.log.check()?;
         self.views.check(number)?;
+        begin_at(self.log.earliest(), &mut written);
         let has_earlier = written.len() > latest;
         if has_earlier {
             written.pop_front();

@@ -40,6 +40,11 @@ impl Engine {
     pub(crate) fn within_log(&self, position: Position) -> Position {
         position.clamp(self.log.base(), self.log.head())
     }
+
+    /// Returns the nearest position whose rows were ever true.
+    pub(crate) fn within_past(&self, position: Position) -> Position {
+        position.clamp(self.log.earliest(), self.log.head())
+    }
 }
 
 impl ScopedSeek<'_> {

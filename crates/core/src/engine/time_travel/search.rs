@@ -134,8 +134,8 @@ impl Engine {
         let mut holds = self.condition_counter(number, condition)?;
         let mut onsets = Vec::new();
         let mut held = true;
-        let mut position = self.within_log(after);
-        if self.within_log(to) <= position {
+        let mut position = self.within_past(after);
+        if self.within_past(to) <= position {
             return Ok(onsets);
         }
         self.walk(number, position, to, |views, is_first| {
@@ -185,8 +185,8 @@ impl Engine {
         to: Position,
     ) -> Result<Option<Position>, ReadError> {
         let number = self.views.number(view)?;
-        let from = self.within_log(from);
-        let to = self.within_log(to);
+        let from = self.within_past(from);
+        let to = self.within_past(to);
         let is_back = to < from;
         // The change by an event shows between the position before it and its own.
         let from = if is_back { from.previous() } else { from };
@@ -284,8 +284,8 @@ impl Engine {
         to: Position,
         mut is_found: impl FnMut(&mut ViewSet, bool) -> bool,
     ) -> Result<Option<Position>, ReadError> {
-        let from = self.within_log(from);
-        let to = self.within_log(to);
+        let from = self.within_past(from);
+        let to = self.within_past(to);
         self.fold_up_to(from.max(to));
         let found = self.scoped_seek(view, from.min(to), |scoped_seek| {
             let mut position = from;

@@ -116,7 +116,7 @@ impl ReadPass<'_> {
             || plan.group.as_ref().is_some_and(|group| group.name != "subject");
         let has_moving_rows =
             is_part && table(self.engine, &plan.view).is_some_and(|it| it.key == ["subject"]);
-        let lacks_events = self.engine.log().base() != Position::START;
+        let lacks_events = self.engine.log().earliest() != Position::START;
         plan.period(&self.calendar, self.bounds_grain()).is_ok()
             && !(plan.reads_changes() && (has_moving_rows || lacks_events))
     }

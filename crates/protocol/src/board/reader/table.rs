@@ -138,7 +138,7 @@ impl ReadPass<'_> {
         let found = self.find(&plan.selection, &plan.sql)?;
         let mut table = table_of(&found);
         let position = self.engine.position();
-        if !plan.is_recomputed && self.engine.log().base() < position {
+        if !plan.is_recomputed && self.engine.log().earliest() < position {
             let last = self.engine.diff(name, position.previous(), position);
             let last = last.map_err(|error| TileError::of_select("", error))?;
             for (key, shown) in found.keys.iter().zip(&mut table.rows) {
