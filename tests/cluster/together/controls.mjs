@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 
-import { eachClientEqualsItsSlice, theTellerEqualsTheModel } from "./invariants/clients.mjs";
+import { eachClientEqualsItsSlice, theClerkEqualsTheModel, theTellerEqualsTheModel } from "./invariants/clients.mjs";
 import { noRowIsSentOutsideItsGroup, nothingIsSentWithoutARight } from "./invariants/deliveries.mjs";
 import { eachOutcomeHasItsCause } from "./invariants/writes.mjs";
 import { Ledger } from "./ledger.mjs";
+import { Model } from "./model.mjs";
 import { eventually } from "./patience.mjs";
 import { EVERYBODY } from "./world.mjs";
 
@@ -31,6 +32,7 @@ export async function checkControls(world, seen) {
   assert.throws(() => noRowIsSentOutsideItsGroup({ ledger }, seen), /was sent the row/);
   await assert.rejects(eachClientEqualsItsSlice(world, { model: ledger.past, patience: 100 }), /equals its slice/);
   await assert.rejects(theTellerEqualsTheModel(world, { ...seen, log: [], patience: 100 }), /events of its backend/);
+  await assert.rejects(theClerkEqualsTheModel(world, { model: new Model([]), patience: 100 }), /rows of its backend/);
 
   await checkTrespassesAreNoticed(world);
 }

@@ -10,6 +10,8 @@ const PAGE_EVENTS = 500;
 /** The backend's filter. It leaves gaps between the cursors. */
 export const isForTeller = ({ subject }) => !/^(\$|archive-)/.test(subject);
 
+export const erasuresIn = (log) => log.filter(({ subject }) => subject.startsWith("$erased-")).length;
+
 export class Teller {
   name = "bank";
   /** A poll would disturb the steps that want no traffic. */
@@ -38,8 +40,7 @@ export class Teller {
     const events = rest
       .slice(0, PAGE_EVENTS)
       .map(({ position, ...event }) => ({ ...event, cursor: position, commandKey: event.data?.mark }));
-    const generation = log.filter(({ subject }) => subject.startsWith("$erased-")).length;
-    return { events, hasMore: rest.length > PAGE_EVENTS, generation };
+    return { events, hasMore: rest.length > PAGE_EVENTS, generation: erasuresIn(log) };
   }
 
   async push({ stream, data, key }) {

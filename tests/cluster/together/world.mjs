@@ -3,6 +3,7 @@
 import { startRust } from "../rust.mjs";
 import { moduleOf } from "./app.mjs";
 import { Bank } from "./bank.mjs";
+import { Clerk } from "./clerk.mjs";
 import { EngineClient, PageClient, ReducerClient } from "./clients.mjs";
 import { Device } from "./device.mjs";
 import { Ledger } from "./ledger.mjs";
@@ -29,6 +30,7 @@ export class World {
   ledger = new Ledger();
   receiver = new Receiver();
   teller = new Teller(this);
+  clerk = new Clerk(this.bank);
   /** The groups and accounts that the traffic changes. */
   groups = ["north", "south", "west"];
   accounts = [];
@@ -93,6 +95,7 @@ export class World {
     await Promise.all([...this.devices, this.auditor, this.jsonAuditor].map((device) => device.start(this.bank.nodes)));
     await this.reducerPage.start(this.bank.nodes);
     await this.teller.open();
+    await this.clerk.open([3, 4].map((cents) => this.event("Deposited", SHARED, { cents })));
     const where = "subject IN (SELECT subject FROM catalogue WHERE subject NOT LIKE '$%')";
     this.catalogue = new Rows(this.bank.nodes.map(({ url }) => `${url}/everview`)).live({
       view: "catalogue",
@@ -154,6 +157,7 @@ export class World {
     for (const device of [...this.devices, this.auditor, this.jsonAuditor, this.reducerPage]) device.close();
     for (const { program } of this.rustFollowers) await program.kill();
     this.teller.db?.close();
+    this.clerk.db?.close();
     this.catalogue?.close();
     this.receiver.close();
     await this.bank.end();

@@ -119,6 +119,18 @@ export async function theTellerEqualsTheModel({ teller }, { log, model, patience
   await eventually("the teller has the events of its backend", compare, patience);
 }
 
+/** This fails if a state, a feed or a table leaves a client with rows that were lost, dropped or erased. */
+export async function theClerkEqualsTheModel({ clerk }, { model, patience }) {
+  const { db } = clerk;
+  clerk.announce();
+  const compare = async () => {
+    assert.equal(db.connection.status, "live", db.connection.problem);
+    for (const view of ["accounts", "listed"])
+      assert.deepEqual(sortedBySubject(await db.query({ view })), model.accounts({ version: 0 }));
+  };
+  await eventually("the clerk has the rows of its backend", compare, patience);
+}
+
 /** A client reloads if its sum differs from the node's, which would hide another fault. */
 export function noClientHasReloaded({ devices, auditor, jsonAuditor }) {
   for (const { user, client } of [...devices, auditor, jsonAuditor])
