@@ -1,11 +1,11 @@
-// Measures how long two regions take to heal after a partition, and to list their conflicts.
+// Measures how long two regions take to heal after a partition, to list their conflicts, and to decide a command.
 //
 // usage: EVERVIEW=target/release/everview node regions-measure.mjs [EVENTS_A_SIDE] [STREAMS]
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { BANK } from "./regions/bank.mjs";
+import { BANK, command } from "./regions/bank.mjs";
 import { Regions } from "./regions.mjs";
 
 const [EVENTS = 50_000, STREAMS = 5_000] = process.argv.slice(2).map(Number);
@@ -40,4 +40,22 @@ for (let round = 0; round < 5; round += 1) {
   report(`the first of ${total} conflicts came in ${Math.round(performance.now() - asked)} ms, at`);
   await pause(2_000);
 }
+
+const lengths = [100, 100_000];
+const deposit = async (length, times) => {
+  const response = await command(nodes[0], "Deposit", `of-${length}`, { cents: 1, times });
+  assert.ok(response.status < 300, response.text);
+};
+for (const length of lengths) for (let done = 0; done < length; done += 100) await deposit(length, 100);
+await pause(5_000);
+const times = lengths.map(() => []);
+for (let turn = 0; turn < 51; turn += 1) {
+  for (const [at, length] of lengths.entries()) {
+    const sent = performance.now();
+    await deposit(length, 1);
+    times[at].push(performance.now() - sent);
+  }
+}
+for (const [at, length] of lengths.entries())
+  console.log(`a command in a stream of ${length} events: ${times[at].sort((a, b) => a - b)[25].toFixed(2)} ms`);
 await regions.end();
