@@ -223,3 +223,12 @@ pub(crate) fn undecided(error: DispatchError) -> JsValue {
     let _ = Reflect::set(&invalid, &"field".into(), &field.into());
     invalid
 }
+
+/// Throws `argument-invalid` if an expected change of a row names no row.
+///
+/// @internal
+#[wasm_bindgen(js_name = requireExpectedRows)]
+pub fn require_expected_rows(engine: &Engine, stream: &str, expected: &str) -> Result<(), JsValue> {
+    let problem = Predictions::unusable_row(&engine.inner, stream, expected);
+    problem.map_or(Ok(()), Err).map_err(with_code(Code::ArgumentInvalid))
+}

@@ -356,13 +356,12 @@ pub fn earliest_position(engine: &Engine) -> f64 {
     number(engine.inner.log().earliest())
 }
 
-/// Throws `argument-invalid` if an expected change of a row names no row.
+/// Throws `row-stale` if a view reads one that has not got its first rows.
 ///
 /// @internal
-#[wasm_bindgen(js_name = requireExpectedRows)]
-pub fn require_expected_rows(engine: &Engine, stream: &str, expected: &str) -> Result<(), JsValue> {
-    let problem = everview_sync::client::Predictions::unusable_row(&engine.inner, stream, expected);
-    problem.map_or(Ok(()), Err).map_err(with_code(Code::ArgumentInvalid))
+#[wasm_bindgen(js_name = requireFirstRows)]
+pub fn require_first_rows(engine: &Engine, view: &str) -> Result<(), JsValue> {
+    engine.inner.require_first_rows(view).map_err(refused)
 }
 
 /// Returns the text of an engine's definitions, for `everview/devtools`.
@@ -476,7 +475,9 @@ impl Engine {
             appended
         })?;
         self.came(from, bytes);
-        self.is_behind = follows;
+        // A reload has taken away the past that was shown.
+        let is_reloaded = self.inner.position() == Position::START && Position::START < from;
+        self.is_behind = follows || is_reloaded;
         Ok(appended)
     }
 

@@ -36,6 +36,7 @@ pub(crate) enum Code {
     MappingInvalid,
     /// A query's condition, order or aggregates cannot be read.
     QueryInvalid,
+    RowStale,
     /// The view has no row with this key.
     RowUnknown,
     /// A snapshot is damaged, foreign or made with other views.
@@ -73,6 +74,7 @@ impl Code {
             Self::KeyReused => "key-reused",
             Self::MappingInvalid => "mapping-invalid",
             Self::QueryInvalid => "query-invalid",
+            Self::RowStale => "row-stale",
             Self::RowUnknown => "row-unknown",
             Self::SnapshotRefused => "snapshot-refused",
             Self::StorageFailed => "storage-failed",

@@ -377,7 +377,8 @@ impl Follower {
             has_old_views: self.is_building || client.awaits_definitions(),
             lacks_snapshot: client.lacks_snapshot(),
             lacks_latest: client.is_source_current() == Some(false)
-                || client.is_behind_since_resume(),
+                || client.is_behind_since_resume()
+                || client.may_count_twice(),
             lacks_past: client.lacks_past(),
             is_loading: client.is_loading(),
             is_reloading: client.is_reloading(),

@@ -41,11 +41,11 @@ mod values;
 
 use std::cell::RefCell;
 
-pub use commands::require_data;
+pub use commands::{require_data, require_expected_rows};
 pub use decider::DeciderDefinition;
 #[doc(hidden)]
 pub use domain::set_domain;
-pub use engine::{Engine, definitions_text, earliest_position, require_expected_rows};
+pub use engine::{Engine, definitions_text, earliest_position, require_first_rows};
 pub use follower::Follower;
 pub use header::{require_key, token_refusal};
 pub use later_events::{event_samples, later_versions, names_type, set_later_events, stream_at};

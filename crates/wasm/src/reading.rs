@@ -139,6 +139,7 @@ pub(crate) fn refused(error: ReadError) -> JsValue {
         ReadError::Failed { .. } | ReadError::SelectFailed(_) => Code::ViewFailed,
         ReadError::Cursor(_) => Code::CursorRefused,
         ReadError::UnknownSubscription { .. } => Code::SubscriptionUnknown,
+        ReadError::Stale(_) => Code::RowStale,
         _ => Code::QueryInvalid,
     };
     code.error(error)

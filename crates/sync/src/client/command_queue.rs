@@ -51,6 +51,8 @@ pub(super) struct CommandQueue {
     pub(super) retry_after: Vec<i64>,
     /// The number of attempts that have failed, and of those that got no response in time.
     failures: usize,
+    /// Their number when a backend's events last expired.
+    failures_before_expiry: usize,
     pub(super) misses: usize,
     /// The reason for the last failure.
     problem: Option<String>,
@@ -78,6 +80,8 @@ struct QueuedCommand {
     pushed_after: Option<Position>,
     /// The id of an event that the log must have before a backend gets it.
     awaited_event: Option<String>,
+    /// True if a state was loaded after a push of it had failed. Nothing tells whether that state has its effect.
+    may_be_in_state: bool,
 }
 
 impl CommandQueue {
@@ -125,6 +129,7 @@ impl Client {
         let user = self.identity.name.clone();
         self.queue.all.push_back(QueuedCommand {
             awaited_event: command.as_ref().and_then(adoption::awaited_event),
+            may_be_in_state: false,
             ticket,
             command,
             user,
@@ -184,6 +189,7 @@ impl Client {
         queue.batch_bytes = 0;
         queue.due = self.now;
         queue.failures = 0;
+        queue.failures_before_expiry = 0;
         queue.misses = 0;
         queue.problem = None;
     }

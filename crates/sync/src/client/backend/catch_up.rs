@@ -108,6 +108,7 @@ impl Client {
             return self.refuse("pull", &PageProblem::ExpiredAtOnce.into());
         }
         if is_expired || page.as_ref().is_ok_and(|page| catch_up.tail.lacks_exact_integers(page)) {
+            self.queue.note_expiry(self.now);
             self.backend.must_begin_anew = true;
             self.backend.is_requested = true;
             self.keeping.is_behind = true;
@@ -224,6 +225,9 @@ impl Client {
         }
         if core::mem::take(&mut catch_up.is_first) {
             self.backend.must_begin_anew = false;
+            if self.backend.shape.has_start {
+                self.queue.note_state();
+            }
         }
         if core::mem::take(&mut catch_up.is_replacement) {
             // The engine loses the old events and gets these in the next step, before anybody reads it.

@@ -3,11 +3,12 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use everview_core::Digest;
 use everview_core::json::{Json, JsonProblem};
 
 use super::BackendCall;
 use super::catch_up::CatchUp;
-use super::page::{PageProblem, cursor_in, excerpt, unexpected};
+use super::page::{PageProblem, cursor_in, excerpt, response_text, unexpected};
 use super::row_index::RowPage;
 use crate::client::Client;
 use crate::client::pending_request::RequestPurpose;
@@ -46,6 +47,8 @@ pub(super) struct TableList {
     pub(super) pages: Vec<String>,
     /// The cursor for its next call.
     pub(super) cursor: Option<String>,
+    /// The digest of the rows of its last page.
+    last_rows: Option<Digest>,
     request: Option<u64>,
     is_complete: bool,
 }
@@ -58,6 +61,7 @@ impl TableList {
             is_whole,
             pages: Vec::new(),
             cursor,
+            last_rows: None,
             request: None,
             is_complete: false,
         }
@@ -85,7 +89,12 @@ impl TableList {
                 return Err(unexpected("a list of keys as `deleted`", other));
             }
             cursor = cursor_in(page.get("cursor"))?;
-            has_more = flag == Some(true);
+            // Without the flag, only a further call tells whether the cursor turns a page.
+            let rows = page.get("rows").filter(|rows| rows.elements().next().is_some());
+            let digest = rows.map(|rows| Digest::of(rows.text().as_bytes()));
+            let is_new =
+                digest.is_some() && core::mem::replace(&mut self.last_rows, digest) != digest;
+            has_more = flag.unwrap_or(is_new && cursor.is_some() && cursor != self.cursor);
             if has_more && (cursor.is_none() || cursor == self.cursor) {
                 return Err(PageProblem::CutShort);
             }
@@ -111,9 +120,7 @@ pub(super) fn parse(text: &str) -> Result<Json<'_>, PageProblem> {
 
 /// Returns a response without what is around its JSON.
 fn text_of(bytes: &[u8]) -> Result<String, PageProblem> {
-    let text = str::from_utf8(bytes)
-        .map_err(|error| PageProblem::NotUtf8 { offset: error.valid_up_to() })?;
-    let text = text.trim_start_matches('\u{feff}').trim_ascii();
+    let text = response_text(bytes)?.trim_ascii();
     // A text that was cut within an emoji would otherwise stop all clients.
     let has_escapes = memchr::memmem::find(bytes, b"\\u").is_some();
     let is_cut =

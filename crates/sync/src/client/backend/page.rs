@@ -223,6 +223,12 @@ impl PulledEvent {
     }
 }
 
+pub(super) fn response_text(bytes: &[u8]) -> Result<&str, PageProblem> {
+    let text = str::from_utf8(bytes)
+        .map_err(|error| PageProblem::NotUtf8 { offset: error.valid_up_to() })?;
+    Ok(text.trim_start_matches('\u{feff}'))
+}
+
 /// Returns the JSON of a cursor. Null is none.
 pub(super) fn cursor_in(value: Option<Json<'_>>) -> Result<Option<String>, PageProblem> {
     match value.filter(|it| !it.is_null()) {

@@ -8,7 +8,9 @@ use everview_core::command::KEY_ATTRIBUTE;
 use everview_core::json::{Json, JsonProblem, ListItem, read_list};
 use everview_core::{Digest, Mapping, Timestamp};
 
-use super::page::{EventPage, PageError, PageProblem, PulledEvent, cursor_in, excerpt, unexpected};
+use super::page::{
+    EventPage, PageError, PageProblem, PulledEvent, cursor_in, excerpt, response_text, unexpected,
+};
 use crate::without_lone_surrogates;
 
 /// The attributes of an event that a mapping can name.
@@ -78,9 +80,7 @@ impl EventPage {
     /// Returns [`PageError`] if the bytes have another shape.
     #[doc(hidden)]
     pub fn from_response(bytes: &[u8], mapping: Option<Json<'_>>) -> Result<Self, PageError> {
-        let text = str::from_utf8(bytes)
-            .map_err(|error| PageProblem::NotUtf8 { offset: error.valid_up_to() })?;
-        let text = text.trim_start_matches('\u{feff}');
+        let text = response_text(bytes)?;
         let format = PageFormat::mapped(mapping.unwrap_or(Json::NULL))?;
         let mut page = match format.read(text) {
             // A text that was cut within an emoji would otherwise stop all clients at its event for good.

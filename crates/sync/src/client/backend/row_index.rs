@@ -159,7 +159,8 @@ impl RowIndex {
         &mut self,
         engine: &mut Engine,
         view: &str,
-        (pages, is_whole): (&[RowPage<'_>], bool),
+        pages: &[RowPage<'_>],
+        is_whole: bool,
         events: &mut Vec<RowEvent>,
     ) -> Result<(), PageProblem> {
         let fields = engine.key_fields(view).ok_or(PageProblem::NoView)?;

@@ -121,7 +121,7 @@ impl Client {
                 self.backend.lacking_column = Some((view.into(), column));
                 continue;
             }
-            index.compare(engine, &view, (&pages, true), &mut events).map_err(of_view)?;
+            index.compare(engine, &view, &pages, true, &mut events).map_err(of_view)?;
             views.push(String::from(view));
         }
         for list in core::mem::take(&mut catch_up.lists) {
@@ -131,7 +131,7 @@ impl Client {
             }
             let pages = list.row_pages().map_err(of_table)?;
             index
-                .compare(engine, &list.view, (&pages, list.is_whole), &mut events)
+                .compare(engine, &list.view, &pages, list.is_whole, &mut events)
                 .map_err(of_table)?;
             if list.is_whole {
                 let unlisted = &mut self.backend.unlisted_columns;
@@ -222,6 +222,12 @@ impl Client {
             }
             _ => format!("`tables` of `{name}` has no function for the view `{view}`"),
         })
+    }
+
+    /// Returns true if the state may include a command that is still predicted.
+    #[doc(hidden)]
+    pub fn may_count_twice(&self) -> bool {
+        self.queue.may_count_twice()
     }
 
     /// Returns true if the log has so many superseded rows that [`Client::fold_old_rows`] is due.

@@ -17,9 +17,27 @@ impl CommandQueue {
         }
     }
 
-    /// Returns true if a command is on its way, and no push of it has failed.
+    /// Gives a command whose response was lost one more attempt before the new state, which may include it.
+    pub(in crate::client) fn note_expiry(&mut self, now: i64) {
+        self.failures_before_expiry = self.failures;
+        self.end_backoff(now);
+    }
+
+    pub(in crate::client) fn note_state(&mut self) {
+        let current = self.all.iter_mut().find(|queued| queued.accepted.is_none());
+        if let Some(queued) = current.filter(|_| 0 < self.failures) {
+            queued.may_be_in_state = true;
+        }
+    }
+
+    /// Returns true if a prediction may count a command a second time.
+    pub(in crate::client) fn may_count_twice(&self) -> bool {
+        self.all.front().is_some_and(|queued| queued.may_be_in_state)
+    }
+
+    /// Returns true if a command is on its way, and no push of it has failed since the last expiry.
     pub(in crate::client) fn is_pushing(&self) -> bool {
-        self.failures == 0
+        self.failures <= self.failures_before_expiry
             && self.current().is_some_and(|it| it.command.is_some() && it.awaited_event.is_none())
     }
 

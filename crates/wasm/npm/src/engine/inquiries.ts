@@ -4,7 +4,7 @@ import { parseExact } from "../app/exact-json.js";
 import { counted } from "../border.js";
 import type { Cell, Delta } from "../exports.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent } from "../messages/inquiries.js";
-import { earliestPosition } from "./bindings.js";
+import { requireFirstRows } from "./bindings.js";
 import type { HostedEngine } from "./hosted-engine.js";
 import type { ProjectionStates } from "./projection.js";
 
@@ -22,27 +22,20 @@ function rowChange(columns: string[], { key, before, after }: Delta, states: Pro
 
 export const inquiries = {
   history({ engine, states }: InquirySource, view: string, key: Key, limit: number | undefined): History {
+    requireFirstRows(engine, view);
     const { columns, written, hasEarlier } = engine.history(view, partsOf(key), counted(limit, "limit"));
     const changes = written.map(({ position, delta }) => ({ position, ...rowChange(columns, delta, states) }));
-    // The steps by which a first state was loaded never happened. The row begins as they have left it.
-    const earliest = earliestPosition(engine);
-    const loading = changes.filter(({ position }) => position <= earliest);
-    const first = loading.at(-1);
-    if (!first) return { changes, hasEarlier };
-    const start = first.after ? [{ ...first, position: earliest, before: undefined }] : [];
-    return { changes: [...start, ...changes.slice(loading.length)], hasEarlier: false };
+    return { changes, hasEarlier };
   },
 
-  why: ({ engine }: InquirySource, view: string, key: Key, column: string, limit: number | undefined) =>
-    engine.why(view, partsOf(key), column, counted(limit, "limit")),
+  why({ engine }: InquirySource, view: string, key: Key, column: string, limit: number | undefined) {
+    requireFirstRows(engine, view);
+    return engine.why(view, partsOf(key), column, counted(limit, "limit"));
+  },
 
   diff({ engine, states }: InquirySource, view: string, from: number, to: number | undefined): RowChange[] {
-    const known = (position: number) => Math.max(position, earliestPosition(engine));
-    const { columns, deltas } = engine.diff(
-      view,
-      known(counted(from, "from")),
-      known(counted(to, "to") ?? engine.position),
-    );
+    requireFirstRows(engine, view);
+    const { columns, deltas } = engine.diff(view, counted(from, "from"), counted(to, "to") ?? engine.position);
     return deltas.map((delta) => rowChange(columns, delta, states));
   },
 

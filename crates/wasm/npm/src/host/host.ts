@@ -234,14 +234,11 @@ export class Host implements HostCalls {
   }
 
   seek(position: number): void {
-    const { engine } = this.#mode;
-    engine.seek(Math.max(position, earliestPosition(engine)));
+    this.#mode.engine.seek(position);
   }
 
   atTime(time: string): AtTime {
-    const { engine } = this.#mode;
-    const at = engine.atTime(time);
-    return { ...at, position: Math.max(at.position, earliestPosition(engine)) };
+    return this.#mode.engine.atTime(time);
   }
 
   read(number: number, part: InputPart, form: InputForm): void {

@@ -205,6 +205,51 @@ describe("a feed with a state", { concurrency: true }, () => {
     assert.deepEqual([...types], ["Deposited"]);
   });
 
+  test("a new state ends time travel, and no time is before it", async (context) => {
+    const feed = new Feed([50]);
+    const { db, deposit, balance } = await follow(context, feed);
+    await deposit(1);
+    await assert.rejects(db.seekTime(new Date(0)), { code: "argument-invalid" });
+    await db.seek(db.earliest);
+    feed.partitions[0].push({ id: "unseen", type: "Deposited", subject: "ann", data: { cents: 10 } });
+    feed.trim();
+    feed.append(0);
+    await until(() => db.isLive && balance() === 61);
+  });
+
+  for (const lost of [1, 4]) {
+    test(`a command never counts twice as current, after ${lost} lost responses and an expiry`, async (context) => {
+      const feed = new Feed([100]);
+      const { db, deposit } = await follow(context, feed);
+      const [live, current] = [db.live({ view: "accounts" }), new Set()];
+      live.subscribe(() => live.isCurrent && current.add(live.rows[0].cents));
+      await until(() => current.size > 0);
+      let pushes = 0;
+      feed.aroundPush = (run) => {
+        run();
+        feed.trim();
+        if (++pushes <= lost) throw new Error("lost");
+      };
+      await deposit(1_000);
+      await until(() => live.isCurrent);
+      assert.deepEqual([[...current], feed.starts], [[100, 1_100], 2]);
+    });
+  }
+
+  test("a view without its state has no past either", async (context) => {
+    const counts = { key: "subject", on: { Deposited: { add: { count: "1" } } } };
+    const all = { sql: "SELECT SUM(count) AS count FROM counts" };
+    const { db, deposit } = await follow(context, new Feed([1, 2]), { views: { ...views, counts, all } });
+    await deposit(1);
+    for (const ask of [
+      () => db.history("counts", "ann"),
+      () => db.why("counts", "ann", "count"),
+      () => db.diff("all", 0),
+    ])
+      await assert.rejects(ask(), { code: "row-stale", message: /`counts`/ });
+    assert.equal((await db.history("accounts", "ann")).changes.length, 2);
+  });
+
   test("a state with only a `value` is never guessed", async (context) => {
     const options = { key: ({ subject }) => subject, evolve: (state) => ({ value: (state?.value ?? 0) + 1 }) };
     const counts = { vague: projection(options), plain: projection({ ...options, initial: () => ({ value: 0 }) }) };

@@ -242,6 +242,18 @@ describe("the tables of a backend", { concurrency: true }, () => {
     for (const { live } of tabs) assert.deepEqual([live.rows, api.rows[0].cents], [api.rows, 5]);
   });
 
+  test("without `hasMore`, a cursor is followed until no new rows come", async (context) => {
+    const pages = new Api(rowsOf(5));
+    pages.list = (at = 0) => ({ rows: pages.rows.slice(at, at + 2), cursor: at < 3 ? at + 2 : null, has_more: at < 3 });
+    assert.equal(await (await follow(context, pages)).total(), 5);
+
+    const changes = new Api(rowsOf(5));
+    changes.list = (time = 0) => ({ rows: changes.rows.slice(time ? 4 : 0), cursor: time + 1 });
+    // Its cursor always advances, and its rows overlap.
+    assert.equal(await (await follow(context, changes)).total(), 5);
+    assert.ok(changes.lists < 8, `${changes.lists} calls`);
+  });
+
   test("the past begins with the first list", async (context) => {
     const { db, edit, total } = await follow(context, new Api(rowsOf(3)));
     await edit(1, { cents: 5 });

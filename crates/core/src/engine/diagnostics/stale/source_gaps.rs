@@ -8,7 +8,7 @@ use crate::engine::{Engine, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, known};
 use crate::table::Slot;
 use crate::value::cell::Cell;
-use crate::{Key, SourceGaps, StaleRow, UnknownCells, Value};
+use crate::{Key, ReadError, SourceGaps, Stale, StaleRow, UnknownCells, Value};
 
 /// The maximum number of keys of a view whose rows are listed one by one. A pattern for all rows costs
 /// nothing, but makes all rows of a `UNION` with other views stale.
@@ -40,6 +40,22 @@ impl Engine {
             self.views.stale_cache.clear();
         }
         has_changed
+    }
+
+    /// Checks that a view and all that it reads have got the rows with which their source began. Otherwise not
+    /// even their past is right.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ReadError::Stale`] for the first one that has not, or an error if there is no such view.
+    #[doc(hidden)]
+    pub fn require_first_rows(&self, view: &str) -> Result<(), ReadError> {
+        let is_read = self.views.dependencies(self.views.number(view)?);
+        let mut read = self.views.all.iter().zip(is_read).filter(|(_, is_read)| *is_read);
+        match read.find(|(view, _)| view.gaps.gaps.is_uncopied) {
+            Some((view, _)) => Err(ReadError::Stale(Stale::clone(&view.cause(None)).into())),
+            None => Ok(()),
+        }
     }
 
     /// Returns true if some view may have values that its source never had.
