@@ -5,6 +5,7 @@ mod of_node;
 
 use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt;
 
 use everview_core::command::{DispatchError, RegisterError};
@@ -13,6 +14,7 @@ use everview_core::{
     AppendError, DateError, DecimalError, DefineError, Position, ReadError, TimestampError,
     WhyError,
 };
+#[cfg(feature = "backend")]
 use everview_sync::client::ClientError;
 use everview_sync::definitions::DefinitionsError;
 
@@ -20,9 +22,13 @@ use everview_sync::definitions::DefinitionsError;
 pub use of_node::SharedError;
 
 /// A result whose error is [`Error`], unless another one is named.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/result.md"))]
 pub type Result<T, E = Error> = core::result::Result<T, E>;
 
-/// Why a call did not succeed.
+/// The error of an [`Everview`](crate::Everview) and of a `Follower`.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/error.md"))]
 #[derive(Clone, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -47,6 +53,7 @@ pub enum Error {
     #[error("the events do not come: {0}")]
     Unreachable(String),
     /// A node has refused a follower or its command. The error has the code of its response.
+    #[cfg(feature = "backend")]
     #[error(transparent)]
     Node(#[from] ClientError),
     /// A function has panicked with this message, and the follower is closed.
@@ -67,9 +74,18 @@ pub enum Error {
         /// The position of the last event.
         head: Position,
     },
-    /// The storage of a follower's commands has failed, for this reason.
-    #[error("the storage of unsent commands has failed: {0}")]
+    /// The storage of a follower's commands or of a local log has failed, for this reason.
+    #[error("the storage has failed: {0}")]
     Storage(String),
+    /// An import has added nothing, since it has this fault.
+    #[error("nothing was imported: {0}")]
+    Import(String),
+    /// An import has added nothing, since it and the log have gone separate ways.
+    #[error("nothing was imported, since the file and the log each have their own events in {}", streams.join(", "))]
+    Diverged {
+        /// The streams in which they have.
+        streams: Vec<String>,
+    },
     /// The idempotency key of a command does not fit into a header.
     #[error("expected an idempotency key of visible ASCII characters, found `{0}`")]
     Key(String),
@@ -87,7 +103,7 @@ pub enum Error {
         found: usize,
     },
     /// A command needs the time, and this target has no clock.
-    #[error("this target has no clock: call `set_clock`, or turn on the feature `follow`")]
+    #[error("this target has no clock: call `set_clock`, or turn on the feature `backend`")]
     NoClock,
     /// The log refused an event.
     #[error(transparent)]
@@ -158,8 +174,13 @@ impl fmt::Debug for Error {
     }
 }
 
-#[cfg(feature = "follow")]
+#[cfg(feature = "backend")]
 impl Error {
+    #[expect(clippy::needless_pass_by_value, reason = "it is given to `map_err`")]
+    pub(crate) fn of_storage(error: std::io::Error) -> Self {
+        Self::Storage(error.to_string())
+    }
+
     pub(crate) fn stopped() -> Self {
         Self::Views("the views have stopped: they were dropped, or a function has panicked".into())
     }

@@ -11,7 +11,7 @@ use core::fmt;
 use everview_core::command::{AnyDecider, Command, Context, Decision, Outcome, RejectionReason};
 use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, ViewRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Domain, Engine, NewEvent, Position, Read, Selection, Timestamp,
+    AtTime, BatchProjector, Domain, Engine, NewEvent, Position, Selection, Timestamp,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,8 +20,12 @@ use crate::host::{AnyHost, Host as _, MemoryHost, on_host};
 use crate::view::certain_row;
 use crate::{Error, NamedView, Result};
 
+/// A log with its commands and views: in memory, or with the feature `node` also on disk.
+///
 /// Clones share the log, and each seeks on its own. Calls block until they are done. With the
-/// feature `follow` or `node`, a native program can send clones to other threads.
+/// feature `backend`, which `follow` and `node` include, a native program can send clones to other threads.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/everview.md"))]
 #[derive(Clone)]
 pub struct Everview {
     pub(crate) host: AnyHost,
@@ -37,21 +41,6 @@ impl Everview {
 
     pub(crate) const fn of_host(host: AnyHost) -> Self {
         Self { host, playhead: None }
-    }
-
-    /// Returns the settings for following the node at a URL.
-    #[cfg(feature = "follow")]
-    pub fn follow(url: impl Into<String>) -> crate::follow::Follow {
-        crate::follow::Follow::new(url.into())
-    }
-
-    /// Returns the settings for following an application's own backend. Its stored commands belong to the name.
-    #[cfg(feature = "follow")]
-    pub fn follow_backend(
-        name: impl Into<String>,
-        backend: impl crate::follow::Backend,
-    ) -> crate::follow::Follow {
-        crate::follow::Follow::of_backend(name.into(), backend)
     }
 
     /// Sets the clock that dates commands, in place of the system's.
@@ -120,10 +109,10 @@ impl Everview {
     ///
     /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
     pub fn dispatch(&self, command: Command) -> Result<Vec<Position>> {
-        positions(self.decide(command)?)
+        positions(self.outcome_of(command)?)
     }
 
-    pub(crate) fn decide(&self, command: Command) -> Result<Outcome> {
+    pub(crate) fn outcome_of(&self, command: Command) -> Result<Outcome> {
         on_host!(self.dispatch(command))
     }
 
@@ -133,7 +122,7 @@ impl Everview {
     ///
     /// [`Error::Rejected`] for any other rejection, others when the command could not be decided.
     pub fn try_dispatch<E: Rejection>(&self, command: Command) -> Result<Result<Vec<Position>, E>> {
-        typed_outcome(self.decide(command)?)
+        typed_outcome(self.outcome_of(command)?)
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
@@ -173,13 +162,9 @@ impl Everview {
         NamedView::new(self.clone(), name)
     }
 
-    /// Returns the rows that a read selects, each as a `T`. Fails if a stale row may meet its conditions.
-    pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        self.certain_rows(read.into())
-    }
-
-    pub(crate) fn certain_rows<T: DeserializeOwned>(&self, selection: Selection) -> Result<Vec<T>> {
-        let found = on_host!(self.find(self.playhead, selection))?;
+    /// Returns the rows of a selection, each as a `T`. Fails if a stale row may meet its conditions.
+    pub fn query<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<Vec<T>> {
+        let found = on_host!(self.find(self.playhead, selection.into()))?;
         Ok(RowPage::try_from(found.certain()?)?.rows)
     }
 
@@ -193,7 +178,7 @@ impl Everview {
     ///
     /// A later [seek](Everview::seek) does not move them. If it is called in the past, it returns the rows of that
     /// position, which do not change.
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     pub fn live<T: DeserializeOwned + Send + Sync + 'static>(
         &self,
         selection: impl Into<Selection>,

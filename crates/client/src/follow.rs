@@ -1,4 +1,4 @@
-//! A program that follows a node or a [`Backend`]: on tokio, or in a browser.
+//! A program that follows a node, a [`Backend`] or a local log: on tokio, or in a browser.
 //!
 //! [`Follow`] has the settings, and starts a [`Follower`]. Rows, the [`Connection`] and the pending
 //! commands are [`Live`] values, which change together after each step of the connection. A command
@@ -12,7 +12,8 @@
 //! ```
 //!
 //! The client of `everview-sync` decides all requests and retries, and `everview-driver` makes
-//! them. The module `session` applies the results to the engine, and publishes them.
+//! them. The module `session` applies the results to the engine, and publishes them. A local
+//! log has neither: the session decides its commands, and shows their events once they are stored.
 //!
 //! # Invariants
 //!
@@ -23,6 +24,9 @@
 //! - A panic closes the follower, and its engine is never used again.
 
 mod delivery;
+#[cfg(target_family = "wasm")]
+mod indexed_db;
+mod keep;
 mod list;
 mod live;
 mod own_log;
@@ -31,25 +35,24 @@ mod panic;
 mod playhead;
 mod queue;
 mod session;
+mod settings;
 mod storage;
 mod store;
 
-use std::fmt::{self, Display};
-use std::time::Duration;
+use std::fmt;
 
 use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
-use everview_core::{AtTime, Command, Domain, Engine, Position, Selection, Timestamp};
-use everview_driver::{AnyBackend, Token};
-pub use everview_driver::{Backend, BackendError};
+use everview_core::{AtTime, Command, Engine, Position, Selection, Timestamp};
+pub use everview_driver::{Backend, BackendError, Sources};
 pub use everview_sync::client::{
     ClientError, EventPage, PageError, Progress, PulledEvent, PushOutcome, Status,
 };
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+pub use crate::decision::Decision;
 use crate::everview::{positions, typed_outcome};
 use crate::handle::Handle;
-use crate::host::{AnyHost, MemoryHost};
 use crate::state::SharedState;
 pub use crate::{Error, Result};
 use crate::{Everview, NamedView};
@@ -59,141 +62,18 @@ use list::TypedList;
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
 pub use queue::{PendingCommand, RejectedCommand};
+use session::Edit;
 pub(crate) use session::FollowerSession;
-use storage::RecordStorage;
+pub use settings::Follow;
 
-/// The settings of a [`Follower`] that has not started yet, from `Everview::follow` or `Everview::follow_backend`.
-#[derive(Debug)]
-#[must_use = "nothing is followed before `start`"]
-pub struct Follow {
-    /// The URLs of nodes, or the name of the backend.
-    urls: Vec<String>,
-    backend: Option<Box<dyn AnyBackend>>,
-    poll_ms: Option<u32>,
-    views: Option<String>,
-    token: Token,
-    user: Option<String>,
-    domain: Domain,
-    keeps_commands: bool,
-    #[cfg(not(target_family = "wasm"))]
-    folder: Option<std::path::PathBuf>,
-}
+/// Makes an edit on the thread of the engine, since an import has an engine too.
+type ReadEdit = Box<dyn FnOnce() -> Result<Edit> + Send>;
 
-impl Follow {
-    pub(crate) fn new(url: String) -> Self {
-        Self {
-            urls: vec![url],
-            backend: None,
-            poll_ms: None,
-            views: None,
-            token: Token::None,
-            user: None,
-            domain: Domain::new(),
-            keeps_commands: true,
-            #[cfg(not(target_family = "wasm"))]
-            folder: None,
-        }
-    }
-
-    pub(crate) fn of_backend(name: String, backend: impl Backend) -> Self {
-        Self { backend: Some(Box::new(backend)), ..Self::new(name) }
-    }
-
-    /// Adds another node, in case the first is down at the start. A node names the others of its cluster.
-    pub fn or(mut self, url: impl Into<String>) -> Self {
-        self.urls.push(url.into());
-        self
-    }
-
-    /// Sets the key or token. With that of a user, only their slice is followed.
-    pub fn token(self, token: impl Into<String>) -> Self {
-        Self { token: Token::Fixed(token.into()), ..self }
-    }
-
-    /// Sets a function that returns a valid token. It is called before each request.
-    pub fn token_with<E: Display, F: Future<Output = Result<String, E>> + 'static>(
-        self,
-        token: impl Fn() -> F + Send + 'static,
-    ) -> Self {
-        let token = Token::Renewed(Box::new(move || {
-            let token = token();
-            Box::pin(async { token.await.map_err(|error| error.to_string().into()) })
-        }));
-        Self { token, ..self }
-    }
-
-    /// Sets the sender with whom commands are predicted: the name that a backend gives them as `identity`. It is
-    /// not sent, and the name that a node reports counts before it.
-    pub fn user(self, name: &str) -> Self {
-        Self { user: Some(name.into()), ..self }
-    }
-
-    /// Sets the deciders that predict commands, and the views in Rust. The domain's definitions count for a
-    /// backend, whereas a node sends its own.
-    pub fn domain(self, domain: Domain) -> Self {
-        Self { domain, ..self }
-    }
-
-    /// Sets the declared views, as the text of a definitions file. By default they come from the node.
-    pub fn views(self, definitions: impl Into<String>) -> Self {
-        Self { views: Some(definitions.into()), ..self }
-    }
-
-    /// Sets how often a backend is asked for events that it has not announced: by default, every 10 seconds.
-    pub fn poll_every(self, interval: Duration) -> Self {
-        Self { poll_ms: Some(interval.as_millis().try_into().unwrap_or(u32::MAX)), ..self }
-    }
-
-    /// Sets whether unsent commands outlive the program. By default a page stores them in
-    /// IndexedDB, unencrypted. A native program also has to name a folder.
-    pub fn keep_commands(self, keeps_commands: bool) -> Self {
-        Self { keeps_commands, ..self }
-    }
-
-    /// Stores unsent commands in a folder, unencrypted. Several programs may share it.
-    #[cfg(not(target_family = "wasm"))]
-    pub fn keep_commands_in(self, folder: impl Into<std::path::PathBuf>) -> Self {
-        Self { folder: Some(folder.into()), ..self }
-    }
-
-    /// A page's storage calls `on_change` when it has finished reading or writing.
-    #[allow(clippy::unnecessary_wraps, reason = "only a folder can fail")]
-    fn open_storage(&self, on_change: impl Fn() + 'static) -> Result<Option<RecordStorage>> {
-        if !self.keeps_commands {
-            return Ok(None);
-        }
-        core::cfg_select! {
-            target_family = "wasm" => { Ok(RecordStorage::open(Box::new(on_change))) }
-            _ => {
-                drop(on_change);
-                let Some(folder) = &self.folder else { return Ok(None) };
-                let failed = |error| Error::Storage(format!("{}: {error}", folder.display()));
-                RecordStorage::open(folder).map(Some).map_err(failed)
-            }
-        }
-    }
-
-    /// Begins to follow, and returns at once. The follower keeps trying until a node answers or refuses.
-    ///
-    /// # Errors
-    ///
-    /// When the domain has a view or a type of command twice, the declared views are invalid, the folder
-    /// cannot be created, or a backend was given a token or another node.
-    pub fn start(self) -> Result<Follower> {
-        if self.backend.is_some() && (1 < self.urls.len() || !matches!(self.token, Token::None)) {
-            let message = "expected a backend to make its own requests, found `or` or a token";
-            return Err(ClientError::new("argument-invalid", message.into()).into());
-        }
-        let handle = Handle::default();
-        let connection = handle.run(|state| FollowerSession::start(state, self))?;
-        let everview = Everview::of_host(AnyHost::Memory(MemoryHost(handle.clone())));
-        Ok(Follower { everview, handle, connection })
-    }
-}
-
-/// A copy of a node's or a backend's log, or of a user's slice, with its views.
+/// A local log, or a copy of a backend's or a server's, with its views. It sends its commands until they are decided.
 ///
 /// Clones share it, with its playhead. The connection ends with the last one.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/follower.md"))]
 #[derive(Clone)]
 pub struct Follower {
     everview: Everview,
@@ -208,7 +88,7 @@ impl fmt::Debug for Follower {
 }
 
 impl Follower {
-    /// Waits until it has the events that the node had at the start.
+    /// Waits until it has its stored events, or else those that the node or the backend had at the start.
     ///
     /// # Errors
     ///
@@ -234,7 +114,7 @@ impl Follower {
     }
 
     /// Queues a command, and shows the events that its decider predicts. It is sent after the earlier ones,
-    /// until a node decides it. The future gives the positions of its events in the node's log, once the views
+    /// until it is decided. A local log shows it once it is stored. The future gives the positions of its events in the node's log, once the views
     /// have them. If it is dropped, the command is still sent, and a failure is [listed](Follower::rejected).
     ///
     /// # Errors
@@ -301,6 +181,49 @@ impl Follower {
         self.update(move |session, _| session.queue.dismiss(&key))
     }
 
+    /// Takes the last step of a [local log](Everview::local) back, in all tabs. The future gives false if there is none.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Storage`] when that cannot be stored, and others when the log is not local or is held in the past.
+    pub fn undo(&self) -> impl Future<Output = Result<bool>> + Send + use<> {
+        let steps = self.edit(Box::new(|| Ok(Edit::Undo)));
+        async { Ok(0 < steps.await?) }
+    }
+
+    /// Brings back the step that was undone last. It gives and fails as [`Follower::undo`] does.
+    pub fn redo(&self) -> impl Future<Output = Result<bool>> + Send + use<> {
+        let steps = self.edit(Box::new(|| Ok(Edit::Redo)));
+        async { Ok(0 < steps.await?) }
+    }
+
+    /// Returns its events without the predicted and the undone ones, a line of JSON each. [`Follower::import`] and
+    /// `add` of the npm package read them.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Loading`] before it is [ready](Self::ready).
+    pub fn export(&self) -> Result<String> {
+        self.update(|session, engine| session.export(engine))
+    }
+
+    /// Adds the events of an export to a local log, as one step, all or none. The future gives the number of those
+    /// that it did not have.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Import`] when a line is no event, [`Error::Diverged`] when the export and the log each have events
+    /// of their own in a stream, and those of [`Follower::undo`].
+    pub fn import(&self, lines: &str) -> impl Future<Output = Result<u64>> + Send + use<> {
+        let lines = lines.to_owned();
+        self.edit(Box::new(move || Edit::import(&lines)))
+    }
+
+    fn edit(&self, edit: ReadEdit) -> impl Future<Output = Result<u64>> + Send + use<> {
+        let result = self.update(|session, engine| session.edit(engine, edit()?));
+        async { result?.await.map_err(|_| Error::stopped())? }
+    }
+
     /// Returns the rows of a selection, each as a `T`, and keeps them current until the result is dropped.
     pub fn live<T: DeserializeOwned + Send + Sync + 'static>(
         &self,
@@ -331,7 +254,7 @@ impl Follower {
 
     /// Returns the rows of a selection, each as a `T`. Fails if a stale row may meet its conditions.
     pub fn query<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<Vec<T>> {
-        self.everview.certain_rows(selection.into())
+        self.everview.query(selection)
     }
 
     /// Returns the rows of a selection with the cursor of the next page, also if they may be wrong: see

@@ -4,12 +4,12 @@
 //! a thread of its own, to which a `Handle` sends closures. Otherwise the handle calls them
 //! directly.
 
-#[cfg(any(not(feature = "follow"), target_family = "wasm"))]
+#[cfg(any(not(feature = "backend"), target_family = "wasm"))]
 mod direct;
-#[cfg(all(feature = "follow", not(target_family = "wasm")))]
+#[cfg(all(feature = "backend", not(target_family = "wasm")))]
 mod thread;
 
-#[cfg(any(not(feature = "follow"), target_family = "wasm"))]
+#[cfg(any(not(feature = "backend"), target_family = "wasm"))]
 pub(crate) use direct::DirectHandle as Handle;
-#[cfg(all(feature = "follow", not(target_family = "wasm")))]
+#[cfg(all(feature = "backend", not(target_family = "wasm")))]
 pub(crate) use thread::ThreadHandle as Handle;

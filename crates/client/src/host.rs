@@ -33,6 +33,9 @@ pub(crate) trait Host {
         add: impl FnOnce(&mut CommandBus) -> Result<(), RegisterError> + Send + 'static,
     ) -> Result<()>;
     fn dispatch(&self, command: Command) -> Result<Outcome>;
+    /// Decides a command, and returns the events that it would append.
+    #[cfg(feature = "backend")]
+    fn decide(&self, command: Command) -> Result<(Outcome, Vec<NewEvent>)>;
     fn append(&self, events: Vec<NewEvent>) -> Result<Vec<Position>>;
 
     /// Runs a task with an engine that has all events.
@@ -57,7 +60,7 @@ pub(crate) trait Host {
     fn notices(&self) -> Result<Vec<String>>;
 
     /// Fills a list with the rows at a position. Without one, it keeps the list current while that has a reader.
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     fn watch(&self, at: Option<Position>, list: crate::follow::BoxedList);
 }
 

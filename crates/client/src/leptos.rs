@@ -4,6 +4,7 @@
 
 mod action;
 mod for_rows;
+mod undo;
 
 use everview_core::typed::Rejection;
 use everview_core::{Command, Position, Selection};
@@ -16,6 +17,7 @@ use crate::everview::{positions, typed_outcome};
 use crate::follow::{Connection, Error, Follower, Live, LiveRows, PendingCommand, RejectedCommand};
 use action::command_action;
 pub use for_rows::*;
+pub use undo::{Undo, use_undo};
 
 /// The place from which a page has its rows.
 #[derive(Clone)]

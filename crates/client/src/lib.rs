@@ -4,19 +4,22 @@
 //! it needs no std. [`testkit`] tests rules and views. A feature only adds constructors, methods and
 //! variants of [`Error`]:
 //!
-//! - `follow` adds `Follower`, whose log is a copy of a node's or a backend's. It is a type of its
-//!   own, since its commands are async and it cannot append.
+//! - `backend` adds `Follower`, whose log is a local one or a copy of a backend's. It is a type of
+//!   its own, since its commands are async and it cannot append.
+//! - `follow` lets it follow nodes too.
 //! - `leptos` wraps an `Everview` or a `Follower` in signals.
 //! - `node` adds logs on disk and `Server`.
-#![cfg_attr(not(feature = "follow"), no_std)]
+#![cfg_attr(not(feature = "backend"), no_std)]
 
 extern crate alloc;
 
+#[cfg(feature = "backend")]
+mod decision;
 #[cfg(all(feature = "devtools", target_family = "wasm"))]
 mod devtools;
 mod error;
 mod everview;
-#[cfg(feature = "follow")]
+#[cfg(feature = "backend")]
 pub mod follow;
 mod handle;
 mod host;

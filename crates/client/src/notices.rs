@@ -19,7 +19,7 @@ pub(crate) fn of_quarantine(engine: &Engine) -> impl Iterator<Item = String> {
 }
 
 /// Returns the notices that are found quickly enough for each step of a connection.
-#[cfg(feature = "follow")]
+#[cfg(feature = "backend")]
 pub(crate) fn of_rows(engine: &Engine) -> impl Iterator<Item = String> {
     of_quarantine(engine).chain(engine.rust_warnings().into_iter().map(|it| it.to_string()))
 }

@@ -20,7 +20,9 @@ use crate::Everview;
 pub use running::Running;
 pub(crate) use running::in_blocking_pool;
 
-/// The settings of a node that has not started yet.
+/// Everview's server inside your program, before it has started. It stores the events, decides commands and serves followers.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/server.md"))]
 #[derive(Debug)]
 #[must_use = "no node runs before `start`"]
 pub struct Server(NodeSettings);

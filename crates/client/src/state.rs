@@ -17,10 +17,10 @@ pub(crate) struct ClientState {
     pub(crate) clock: Option<Box<dyn Fn() -> Timestamp>>,
     /// The reason why the rows of a follower cannot be read.
     pub(crate) unready: Option<Error>,
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     pub(crate) session: Option<crate::follow::FollowerSession>,
     /// The live lists of an `Everview` in memory.
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     pub(crate) lists: Vec<crate::follow::BoxedList>,
 }
 
@@ -28,12 +28,12 @@ impl ClientState {
     #[allow(clippy::unused_self, reason = "only a feature has followers")]
     pub(crate) const fn is_follower(&self) -> bool {
         core::cfg_select! {
-            feature = "follow" => { self.session.is_some() }
+            feature = "backend" => { self.session.is_some() }
             _ => { false }
         }
     }
 
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     pub(crate) fn refresh_lists(&mut self) {
         self.lists.retain(|list| list.has_reader());
         for list in &mut self.lists {
@@ -54,7 +54,7 @@ impl ClientState {
 #[allow(clippy::unnecessary_wraps, reason = "some targets have no clock")]
 fn system_time() -> Option<Timestamp> {
     core::cfg_select! {
-        feature = "follow" => { Some(everview_driver::date()) }
+        feature = "backend" => { Some(everview_driver::date()) }
         unix => {
             let time = rustix::time::clock_gettime(rustix::time::ClockId::Realtime);
             let millis = core::time::Duration::try_from(time).ok()?.as_millis();

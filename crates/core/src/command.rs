@@ -39,6 +39,8 @@ mod past;
 mod reason;
 mod required_fields;
 mod row_reads;
+#[cfg(feature = "serde")]
+mod sent;
 mod state_cache;
 mod store;
 mod stream_events;
@@ -87,6 +89,8 @@ pub use stream_events::StreamEvents;
 const MAX_KEY: usize = 255;
 
 /// A request to change a stream. Its decider may write to others too.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/command.md"))]
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use = "a command does nothing until it is dispatched"]
 pub struct Command {
@@ -395,7 +399,7 @@ impl CommandBus {
     /// ```
     /// use everview_core::command::{CommandBus, Outcome, Past};
     /// use everview_core::orders::{OrderStream, Orders};
-    /// use everview_core::{Epoch, Log};
+    /// use everview::engine::{Epoch, Log};
     ///
     /// let mut bus = CommandBus::new();
     /// bus.register(Orders)?;

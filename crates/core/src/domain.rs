@@ -29,6 +29,8 @@ pub trait DefinitionsFile: Send {
 
 /// The deciders, views and upcasters of an application. A server, its followers and the module for a
 /// JavaScript page each take one, so they are listed once.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/domain.md"))]
 #[derive(Default)]
 #[must_use]
 pub struct Domain {

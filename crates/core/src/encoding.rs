@@ -14,6 +14,8 @@
 
 pub(crate) mod binary_text;
 pub(crate) mod digest;
+#[cfg(feature = "serde")]
+pub mod embedded;
 pub(crate) mod format_version;
 pub mod json;
 pub(crate) mod simd;

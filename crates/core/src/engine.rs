@@ -98,10 +98,9 @@ pub use time_travel::why::{Cause, Contribution, SourceRow, Why, WhyError};
 /// updated from the changed rows in both cases.
 ///
 /// ```
-/// use everview_core::{
-///     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, Value,
-///     ViewDefinition,
-/// };
+/// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+/// use everview::values::Value;
+/// use everview::{NewEvent, Position};
 ///
 /// let mut engine = Engine::default();
 /// engine.define(&Definitions {
@@ -318,11 +317,13 @@ impl Engine {
     }
 
     /// Returns the counts of events read, dropped and refused so far.
+    #[doc(hidden)]
     pub const fn intake(&self) -> &Intake {
         &self.intake
     }
 
     /// Returns further notices about the inputs, at most [`Limits::kept`].
+    #[doc(hidden)]
     pub fn notices(&self) -> &[Notice] {
         &self.notices
     }
@@ -414,6 +415,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error that lists the views if there is none of this name, and one if it has failed.
+    #[doc(hidden)]
     pub fn readable_view(&self, name: &str) -> Result<View<'_>, crate::ReadError> {
         let ViewSet { all, dictionary, .. } = &self.views;
         Ok(View { state: &all[self.views.number(name)?], all, dictionary })
@@ -440,6 +442,7 @@ impl Engine {
     }
 
     /// The types of events that no view reads, each with the number of its events.
+    #[doc(hidden)]
     pub fn ignored_types(&self) -> impl Iterator<Item = (&str, u64)> {
         let types = self.log.types();
         types.filter(move |(event_type, count)| *count > 0 && !self.views.reads(event_type))

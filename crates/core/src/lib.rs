@@ -41,6 +41,9 @@ pub use definition::{
 };
 pub use domain::{DefinitionsFile, Domain};
 pub use encoding::digest::Digest;
+#[cfg(feature = "serde")]
+#[doc(hidden)]
+pub use encoding::embedded;
 pub use encoding::json;
 #[doc(hidden)]
 pub use engine::RowWrite;

@@ -112,7 +112,8 @@ pub(crate) const ERASED_STREAM: &str = "$erased-";
 /// ([`AppendError::Fenced`]).
 ///
 /// ```
-/// use everview_core::{Epoch, Log, NewEvent, Position};
+/// use everview::engine::{Epoch, Log};
+/// use everview::{NewEvent, Position};
 ///
 /// let mut log = Log::new();
 /// let event = NewEvent {

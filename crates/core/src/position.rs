@@ -5,11 +5,13 @@ use core::fmt;
 /// The position of an event in a log: 1 for the first event, without gaps. 0 is before the first.
 ///
 /// ```
-/// use everview_core::Position;
+/// use everview::Position;
 ///
 /// assert_eq!(Position::START.next(), Position::new(1));
 /// assert_eq!(Position::new(7).to_string(), "#7");
 /// ```
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/position.md"))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position(u64);
 

@@ -53,12 +53,12 @@ pub(crate) use declared::{
 };
 pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;
-pub(crate) use projector::AnyProjector;
 pub use projector::DirectProjector;
 #[cfg(any(test, feature = "serde"))]
 pub(crate) use projector::Rows;
 #[cfg(feature = "serde")]
 pub(crate) use projector::aliases_of;
+pub(crate) use projector::{AnyProjector, ROW_EVENT};
 pub(crate) use scope::{EventScope, StreamCells};
 pub(crate) use streams::StreamPatterns;
 

@@ -67,7 +67,7 @@ pub(crate) use subscription::Subscription;
 /// A query over one view. A [`Selection`] can say more.
 ///
 /// ```
-/// use everview_core::Read;
+/// use everview::views::Read;
 ///
 /// let read = Read {
 ///     view: "orders".into(),

@@ -80,7 +80,8 @@ impl Delta {
     /// are all columns.
     ///
     /// ```
-    /// use everview_core::{Delta, Value};
+    /// use everview::engine::Delta;
+    /// use everview::values::Value;
     ///
     /// let row = |total| Some([Value::text("order-1"), Value::Int(total)].into());
     /// let delta = Delta { key: [Value::text("order-1")].into(), before: row(17), after: row(19) };

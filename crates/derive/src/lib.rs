@@ -19,6 +19,8 @@ use syn::{DeriveInput, Error, Result};
 /// | `#[message(version = 2)]` | the name with `.v2` |
 ///
 /// Rules and views also read events whose type is the name that serde's `alias`, `rename` or `rename_all` gives.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/message.md"))]
 #[proc_macro_derive(Message, attributes(message))]
 pub fn message(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     expand(input, message::derive)
@@ -30,12 +32,16 @@ pub fn message(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 /// serde writes the decimals of some crates as texts, which would be sorted as texts. `#[view(type = "decimal")]`
 /// before such a field makes its column one of numbers. The other types are `integer` and `time`. A field of the
 /// key cannot declare a type, so use `everview::Decimal` there.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/view-row.md"))]
 #[proc_macro_derive(ViewRow, attributes(view, key))]
 pub fn view_row(input: TokenStream) -> TokenStream {
     expand(input, view_row::derive)
 }
 
 /// Makes a type a rejection that the sender of a command gets back. Rules return it with `.into()` or `?`.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/rejection.md"))]
 #[proc_macro_derive(Rejection)]
 pub fn rejection(input: TokenStream) -> TokenStream {
     expand(input, |DeriveInput { ident, generics, .. }| {

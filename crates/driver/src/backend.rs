@@ -5,7 +5,9 @@ use std::rc::Rc;
 
 use everview_core::json::Json;
 use everview_core::{Command, Digest};
-use everview_sync::client::{BackendCall, BackendInput, ClientInput, EventPage, PushOutcome};
+use everview_sync::client::{
+    BackendCall, BackendInput, BackendShape, ClientInput, EventPage, PushOutcome,
+};
 use futures_util::future::LocalBoxFuture;
 
 use crate::{Driver, now, spawn};
@@ -14,10 +16,31 @@ use crate::{Driver, now, spawn};
 ///
 /// The follower retries a call that fails, and drops its future when it takes too long. The futures
 /// run on the thread of the engine, so they need not be `Send`, and must not block.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/backend.md"))]
 #[expect(async_fn_in_trait, reason = "the futures of a browser are not `Send`")]
 pub trait Backend: Send + 'static {
+    /// Says which of `pull`, `start` and `rows` it has. By default, that is `pull`.
+    fn sources(&self) -> Sources {
+        Sources::events()
+    }
+
     /// Returns the events after a cursor, or the first ones. A page needs room for two events.
-    async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError>;
+    async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
+        let _ = after;
+        Err("the backend has no `pull`: implement it, or return other `sources`".into())
+    }
+
+    /// Returns the state from which the events go on, as JSON: `{ "cursor": 7, "rows": { "VIEW": […] } }`.
+    async fn start(&self) -> Result<String, BackendError> {
+        Err("the backend has no `start`, although its `sources` name one".into())
+    }
+
+    /// Returns all rows of a table as a JSON list, or `{ rows, deleted, cursor, hasMore }` for those after a cursor.
+    async fn rows(&self, table: &str, after: Option<&str>) -> Result<String, BackendError> {
+        let _ = (table, after);
+        Err("the backend has no `rows`, although its `sources` name tables".into())
+    }
 
     /// Sends a command, and returns once `pull` would return its events. A command may be sent
     /// again, and must then have the same outcome for its idempotency key. By default, all are rejected.
@@ -34,12 +57,43 @@ pub trait Backend: Send + 'static {
     }
 }
 
+/// The calls from which a [`Backend`]'s follower gets its rows.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct Sources(BackendShape);
+
+impl Sources {
+    /// `pull`, which has all events.
+    pub fn events() -> Self {
+        Self(BackendShape::default())
+    }
+
+    /// `start`, and `pull` for the events after that state.
+    pub fn state_and_events() -> Self {
+        Self(BackendShape { has_start: true, ..BackendShape::default() })
+    }
+
+    /// Only `rows`, for the views of these names.
+    pub fn tables(views: &[&str]) -> Self {
+        Self(BackendShape { lacks_pull: true, ..BackendShape::default() }).and_tables(views)
+    }
+
+    /// Adds `rows`, for the views of these names.
+    pub fn and_tables(mut self, views: &[&str]) -> Self {
+        self.0.tables.extend(views.iter().copied().map(String::from));
+        self
+    }
+}
+
 /// The failure of a [`Backend`]'s call. Its text becomes the problem of the connection.
 pub type BackendError = Box<dyn std::error::Error>;
 
 /// A [`Backend`] of any type.
 #[doc(hidden)]
 pub trait AnyBackend: Send {
+    /// Returns its [sources](Backend::sources).
+    fn shape(&self) -> BackendShape;
+
     /// Makes a call, and returns its result as an input of the client.
     fn call<'a>(
         &'a self,
@@ -49,6 +103,10 @@ pub trait AnyBackend: Send {
 }
 
 impl<B: Backend> AnyBackend for B {
+    fn shape(&self) -> BackendShape {
+        self.sources().0
+    }
+
     fn call<'a>(
         &'a self,
         driver: &'a Rc<Driver>,
@@ -59,6 +117,14 @@ impl<B: Backend> AnyBackend for B {
                 BackendCall::Pull { request, after } => {
                     let page = Ok(self.pull(after.map(cursor_text).as_deref()).await?);
                     Ok(BackendInput::Pulled { request, page })
+                }
+                BackendCall::Start { request } => {
+                    Ok(BackendInput::Listed { request, bytes: self.start().await?.into() })
+                }
+                BackendCall::List { request, table, after } => {
+                    let rows = self.rows(&table, after.map(cursor_text).as_deref()).await;
+                    let rows = rows.map_err(|error| format!("{table}: {error}"))?;
+                    Ok(BackendInput::Listed { request, bytes: rows.into() })
                 }
                 BackendCall::Push { request, command, .. } => {
                     let key = command.idempotency_key.as_deref().unwrap_or_default();

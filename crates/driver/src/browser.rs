@@ -44,7 +44,8 @@ fn timestamp(milliseconds: f64) -> Timestamp {
     Timestamp::from_millis(milliseconds as i64)
 }
 
-pub(crate) async fn sleep(milliseconds: u32) {
+/// Waits for some milliseconds.
+pub async fn sleep(milliseconds: u32) {
     gloo_timers::future::TimeoutFuture::new(milliseconds).await;
 }
 

@@ -29,7 +29,7 @@ use std::rc::Rc;
 use everview_sync::client::{Client, ClientInput, ClientOutput, FeedPace, Phase};
 use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
 
-pub use backend::{AnyBackend, Backend, BackendError};
+pub use backend::{AnyBackend, Backend, BackendError, Sources};
 #[cfg(target_family = "wasm")]
 use browser::{
     self as platform, BrowserError as NetworkError, BrowserNetwork as Network,
@@ -43,7 +43,7 @@ use native::{
 pub use page::PageChange;
 #[cfg(target_family = "wasm")]
 pub use platform::PageWatch;
-pub use platform::{date, now};
+pub use platform::{date, now, sleep};
 
 /// The program for which a [`Driver`] works. It has the engine.
 pub trait Listener {
@@ -89,6 +89,7 @@ pub struct Driver {
     push_locks: PushLocks,
     stream_limit: StreamLimit,
     pace: Cell<FeedPace>,
+    is_paused: Cell<bool>,
     requests: RefCell<BTreeMap<u64, AbortHandle>>,
     /// The time of the next tick, and its task.
     timer: RefCell<Option<(i64, AbortHandle)>>,
@@ -108,6 +109,7 @@ impl Driver {
             push_locks: PushLocks::new(),
             stream_limit: StreamLimit::new(),
             pace: Cell::default(),
+            is_paused: Cell::default(),
             requests: RefCell::default(),
             timer: RefCell::default(),
         })
@@ -129,9 +131,26 @@ impl Driver {
         }
     }
 
+    /// Lets steps reach only the listener, as while the events of an earlier visit are read.
+    pub fn pause(&self) {
+        self.is_paused.set(true);
+    }
+
+    /// Ends a pause, with another client.
+    pub fn resume(self: &Rc<Self>, client: Client) {
+        self.client.replace(client);
+        self.is_paused.set(false);
+        self.pace.take();
+        self.step(ClientInput::Tick);
+    }
+
     /// Passes an input to the client, and carries out its decisions.
     pub fn step(self: &Rc<Self>, input: ClientInput<'_>) {
         let client = &mut *self.client();
+        if self.is_paused.get() {
+            self.listener.take_news(client);
+            return self.listener.end_step(client, input);
+        }
         client.step(now(), input);
         self.listener.take_news(client);
         while let Some(output) = client.next_output() {

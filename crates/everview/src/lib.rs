@@ -5,75 +5,55 @@
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
 use everview_server as _;
 
-// The names that the documentation shows in the root. Their pages are in `docs`, and `tests/lending` runs them.
+// The names that the documentation shows in the root. Their examples are in `docs` of their crates, and `tests/lending` runs them.
 
-#[doc = include_str!("../docs/error.md")]
 #[doc(inline)]
 pub use everview_client::Error;
-#[doc = include_str!("../docs/everview.md")]
 #[doc(inline)]
 pub use everview_client::Everview;
-#[doc = include_str!("../docs/result.md")]
 #[doc(inline)]
 pub use everview_client::Result;
 #[cfg(all(feature = "node", not(target_family = "wasm")))]
-#[doc = include_str!("../docs/server.md")]
 #[doc(inline)]
 pub use everview_client::Server;
-#[cfg(feature = "follow")]
-#[doc = include_str!("../docs/backend.md")]
+#[cfg(feature = "backend")]
 #[doc(inline)]
 pub use everview_client::follow::Backend;
-#[cfg(feature = "follow")]
-#[doc = include_str!("../docs/follower.md")]
+#[cfg(feature = "backend")]
 #[doc(inline)]
 pub use everview_client::follow::Follower;
-#[doc = include_str!("../docs/command.md")]
 #[doc(inline)]
 pub use everview_core::Command;
-#[doc = include_str!("../docs/decimal.md")]
 #[doc(inline)]
 pub use everview_core::Decimal;
-#[doc = include_str!("../docs/domain.md")]
 #[doc(inline)]
 pub use everview_core::Domain;
-#[doc = include_str!("../docs/new-event.md")]
 #[doc(inline)]
 pub use everview_core::NewEvent;
-#[doc = include_str!("../docs/position.md")]
 #[doc(inline)]
 pub use everview_core::Position;
-#[doc = include_str!("../docs/selection.md")]
 #[doc(inline)]
 pub use everview_core::Selection;
-#[doc = include_str!("../docs/aggregate.md")]
 #[doc(inline)]
 pub use everview_core::command::Aggregate;
-#[doc = include_str!("../docs/context.md")]
 #[doc(inline)]
 pub use everview_core::command::Context;
-#[doc = include_str!("../docs/table-rows.md")]
 #[doc(inline)]
 pub use everview_core::typed::TableRows;
-#[doc = include_str!("../docs/table-view.md")]
 #[doc(inline)]
 pub use everview_core::typed::TableView;
-#[doc = include_str!("../docs/message.md")]
 #[doc(inline)]
 pub use everview_derive::Message;
-#[doc = include_str!("../docs/rejection.md")]
 #[doc(inline)]
 pub use everview_derive::Rejection;
-#[doc = include_str!("../docs/view-row.md")]
 #[doc(inline)]
 pub use everview_derive::ViewRow;
-#[doc = include_str!("../docs/toml.md")]
 #[doc(inline)]
 pub use everview_sync::definitions::Toml;
 
 // The modules.
 
-#[cfg(feature = "follow")]
+#[cfg(feature = "backend")]
 #[doc(inline)]
 pub use everview_client::follow;
 #[cfg(feature = "leptos")]
@@ -131,8 +111,9 @@ pub mod engine {
     pub use everview_core::{
         Append, AppendError, Capsule, CapsuleError, Clause, ColumnDefinition, CompareError,
         Definitions, Delta, Diff, Digest, Edit, Engine, Epoch, Event, Fork, ForkError, Found,
-        IndexDefinition, Limits, Log, Quarantined, RefuseReason, RestoreError, Retain, RowHistory,
-        Split, StoredError, TableDefinition, Upcaster, View, ViewDefinition, Warning, WarningKind,
+        IndexDefinition, Limits, Log, Quarantined, RefuseReason, Rehearsal, RestoreError, Retain,
+        RowHistory, Split, StoredError, TableDefinition, Upcaster, View, ViewDefinition, Violation,
+        Warning, WarningKind,
     };
 }
 

@@ -27,7 +27,7 @@ pub use auth::AccessError;
 pub use cluster::{Mode, SharedLog};
 pub use http::NodeService;
 #[doc(hidden)]
-pub use http::routes::dashboard::DashboardFiles;
+pub use http::routes::dashboard::{DashboardFiles, serve_dashboard};
 pub use node::TimeAhead;
 pub use platform::tls::CertificateError;
 pub use server::ServeError;

@@ -20,6 +20,7 @@ mod budget;
 mod capsule;
 mod certificate;
 mod compact;
+mod dashboard;
 mod drop_source;
 mod erase;
 mod import;
@@ -84,6 +85,7 @@ enum Command {
     Replay(replay::ReplayOptions),
     /// Replay a capsule and check that its views are the same, or make one
     Capsule(capsule::CapsuleOptions),
+    Dashboard(dashboard::DashboardOptions),
     /// Compare cluster designs over many simulated years of failures
     Study(study::StudyOptions),
 }
@@ -150,6 +152,7 @@ pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
             Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
             Err(error) => Err((error.to_string(), error.exit_code())),
         },
+        Command::Dashboard(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Study(options) => {
             study::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
         }

@@ -8,6 +8,11 @@ static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 inventory::submit!(DashboardFiles { find });
 
+/// Returns false if the program was built without it.
+pub(crate) fn is_present() -> bool {
+    !FILES.is_empty()
+}
+
 fn find(name: &str) -> Option<Bytes> {
     FILES.iter().find(|(known, _)| *known == name).map(|(_, file)| Bytes::from_static(file))
 }

@@ -96,7 +96,9 @@ pub enum DefinitionsError {
     },
 }
 
-/// The text of a definitions file, for [`Domain::definitions`](everview_core::Domain::definitions).
+/// Definitions in TOML, for [`Domain::definitions`](everview_core::Domain::definitions): SQL views, permissions and reactions.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../docs/toml.md"))]
 #[derive(Debug, Clone, Copy)]
 pub struct Toml<T>(pub T);
 

@@ -6,6 +6,7 @@
 //! - [`client`] adds the handshake, timeouts, backoff and the queue of commands.
 //! - [`local_log`] is the log of an application without a node, in records that several tabs share.
 //! - [`devtools`] has the messages between a running page and the dashboard that inspects it.
+//! - Without the default feature `client`, there is only the first of these.
 //! - `javascript`, a feature, has the arguments and results of the npm package.
 //!
 //! The crate does no I/O and reads no clock, so the same code runs in browsers, in native programs
@@ -16,15 +17,22 @@
 
 extern crate alloc;
 
+#[cfg(feature = "client")]
 pub mod client;
 pub mod definitions;
+#[cfg(feature = "client")]
 pub mod devtools;
 mod event_line;
 #[cfg(feature = "javascript")]
 pub mod javascript;
+#[cfg(feature = "client")]
 pub mod local_log;
 mod surrogates;
+#[cfg(feature = "client")]
 pub mod wire;
+
+/// The beginning of the types of the events that a node writes about itself.
+pub const AUDIT_TYPE: &str = "everview.";
 
 #[doc(hidden)]
 pub use event_line::event_line;

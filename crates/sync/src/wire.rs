@@ -84,8 +84,7 @@ pub use status::{
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
 pub const AUDIT_STREAM: &str = "$audit";
 
-/// The beginning of the types of its events.
-pub const AUDIT_TYPE: &str = "everview.";
+pub use crate::AUDIT_TYPE;
 
 /// A server-sent event.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,14 +1,16 @@
-//! The Rust code of the bank in `together`, in three programs.
+//! The Rust code of the bank in `together`, in four programs.
 //!
 //! - `serve …` is `everview serve` with the domain.
 //! - `follow TOKEN URL…` is a follower that a test drives over HTTP.
+//! - `local FOLDER` is a local log that a test drives in the same way.
 //! - `mount FOLDER LOG` is a node of a cluster inside a router.
 //!
-//! The last two choose a port, and write their URL to standard error.
+//! The last three choose a port, and write their URL to standard error.
 
 use std::process::ExitCode;
 
 use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use everview::Selection;
@@ -99,6 +101,29 @@ async fn follow(token: &str, first: &str, others: &[&str]) -> Result<()> {
 }
 
 #[tokio::main(flavor = "current_thread")]
+async fn local(folder: &str) -> Result<()> {
+    fn reply<T: ToString>(result: Result<T>) -> Result<String, (StatusCode, String)> {
+        result.map(|it| it.to_string()).map_err(|error| (StatusCode::CONFLICT, error.to_string()))
+    }
+    let log = Everview::local().keep_in(folder).domain(domain()).start()?;
+    log.ready().await?;
+    let router = Router::new()
+        .route("/split/{account}", post(split))
+        .route("/undo", post(async |State(log): State<Follower>| reply(log.undo().await)))
+        .route("/redo", post(async |State(log): State<Follower>| reply(log.redo().await)))
+        .route("/export", post(async |State(log): State<Follower>| reply(log.export())))
+        .route(
+            "/import",
+            post(async |State(log): State<Follower>, lines: String| {
+                reply(log.import(&lines).await)
+            }),
+        );
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    eprintln!("listening at http://{}", listener.local_addr()?);
+    Ok(axum::serve(listener, router.with_state(log)).await?)
+}
+
+#[tokio::main(flavor = "current_thread")]
 async fn mount(folder: &str, log: &str) -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
@@ -120,6 +145,7 @@ fn main() -> Result<ExitCode> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match &arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["follow", token, first, others @ ..] => follow(token, first, others)?,
+        ["local", folder] => local(folder)?,
         ["mount", folder, log] => mount(folder, log)?,
         _ => return Ok(cli::main_with(|server| server.domain(domain()))),
     }

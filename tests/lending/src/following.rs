@@ -1,8 +1,11 @@
 //! Followers on tokio, with the rules of the example `seats`.
 
 mod backend;
+mod deciding;
 mod keeping;
+mod local;
 mod outdated;
+mod rows;
 mod typed;
 
 use std::path::PathBuf;

@@ -18,6 +18,8 @@ fn code_that_needs_a_browser_is_that_of_the_example() {
     let sources = [
         include_str!("../../../examples/pantry/page/src/main.rs"),
         include_str!("../../../examples/pantry/page/src/backend.rs"),
+        include_str!("../../../examples/pantry/page/src/stored.rs"),
+        include_str!("../../../examples/pantry/server/src/main.rs"),
         include_str!("../../../examples/pantry/js/src/lib.rs"),
     ];
     let known: String = sources.concat().split_whitespace().collect();

@@ -79,7 +79,7 @@ impl Everview {
     async fn decide_async(&self, command: Command) -> Result<Outcome> {
         match &self.host {
             AnyHost::Node(host) => Ok(host.node.dispatch_async(command).await?),
-            AnyHost::Memory(_) => self.decide(command),
+            AnyHost::Memory(_) => self.outcome_of(command),
         }
     }
 

@@ -40,6 +40,7 @@ impl<T: Clone> Live<T> {
 /// The state of a follower.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub struct Connection {
     /// How current its events are.
     pub status: Status,
@@ -62,6 +63,10 @@ pub struct Connection {
     pub notices: Vec<String>,
     /// The number of commands that no node has decided yet.
     pub pending: usize,
+    /// True if a local log has a step to [undo](super::Follower::undo).
+    pub can_undo: bool,
+    /// True if it has one to redo.
+    pub can_redo: bool,
     /// The position that the rows show.
     pub position: Position,
     /// The position of the last event here, with the predicted ones.
@@ -111,6 +116,8 @@ impl Default for Connection {
             outdated: None,
             notices: Vec::new(),
             pending: 0,
+            can_undo: false,
+            can_redo: false,
             position: Position::START,
             head: Position::START,
             is_overdue: false,

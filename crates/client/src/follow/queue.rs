@@ -124,13 +124,14 @@ impl CommandQueue {
         command: Command,
         random: u64,
         caller: oneshot::Sender<Delivery>,
-    ) {
+    ) -> CommandId {
         let time = date();
         let stored = self.store.as_ref().and_then(|store| store.commands.keys().next_back());
         let last = self.waiting.keys().next_back().max(stored).map_or(0, |id| id.order);
         let id = CommandId { order: time.millis().max(last.saturating_add(1)), random };
         let record = CommandRecord { command, time, owner: self.owner.clone() };
         self.waiting.insert(id, QueuedCommand::new(record, Some(caller)));
+        id
     }
 
     /// Writes new commands to the store, and adopts those of other tabs and earlier visits. Returns

@@ -1,20 +1,22 @@
-//! Connects a driver with the engine: events, definitions, predictions, and the readers of live values.
+//! Connects the source of a follower's events with its engine, and with the readers of live values.
 //!
-//! In each step of the driver, the session applies received events, carries out the outputs of the
-//! client, and publishes last. So readers never see the middle of a step.
+//! In each step, the session applies new events, carries out what follows from them, and publishes last. So readers
+//! never see the middle of a step.
 
 mod commands;
 #[cfg(all(feature = "devtools", target_family = "wasm"))]
 mod inspection;
+mod kept_events;
+mod local;
+mod remote;
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
 use everview_core::command::Outbox;
-use everview_core::{Digest, Engine, Timestamp};
-use everview_driver::{Driver, Listener, now};
-use everview_sync::client::{Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target};
-use everview_sync::definitions;
+use everview_core::{Engine, Position, Timestamp};
+use everview_driver::{Driver, now};
+use everview_sync::client::{Ahead, ClientInput, Predictions};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 #[cfg(not(target_family = "wasm"))]
@@ -27,17 +29,31 @@ use super::list::AnyList;
 use super::panic::{catch_panic, last_panic};
 use super::playhead::Playhead;
 use super::queue::{CommandQueue, CommandResult, QueuedCommand};
-use super::store::CommandStore;
+use super::settings::Origin;
 use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
 use crate::state::{ClientState, SharedState};
 use crate::{Error, Result, notices};
+pub(super) use kept_events::{KeptEvents, StartKeeping};
+pub(super) use local::{Edit, LocalSource, StartLocal};
+pub(super) use remote::DefineServerViews;
+use remote::RemoteSource;
+#[cfg(feature = "follow")]
+pub(super) use remote::define_server_views;
+
+/// The state does not belong to the tasks of its session, so that it ends with the last follower.
+pub(super) type WeakState = Weak<RefCell<ClientState>>;
+
+enum Source {
+    Remote(RemoteSource),
+    Local(Box<LocalSource>),
+}
 
 /// The time for which `ready` waits while there is a problem, in milliseconds.
 const READY_MS: i64 = 15_000;
 
 /// The part of the state that only a follower has.
 pub(crate) struct FollowerSession {
-    driver: Rc<Driver>,
+    source: Source,
     outbox: Outbox,
     predictions: Predictions,
     /// The sender of predicted commands, unless a node names one.
@@ -51,9 +67,11 @@ pub(crate) struct FollowerSession {
     unread: UnboundedSender<FailedCommand>,
     /// The outdated parts, apart from the views that the client finds.
     outdated: Outdated,
+    /// True while the stored events of a backend or a node are read.
+    is_opening: bool,
     has_loaded: bool,
-    /// True if the declared views are the program's own, and not the node's.
-    has_views: bool,
+    /// The reason why those are not stored.
+    storage_problem: Option<String>,
     /// The last time at which it was ready or had no problem.
     last_well: Timestamp,
     error: Option<Error>,
@@ -64,60 +82,45 @@ pub(crate) struct FollowerSession {
     pub(super) rejected: watch::Sender<Vec<RejectedCommand>>,
     #[cfg(all(feature = "devtools", target_family = "wasm"))]
     inspection: inspection::Inspection,
-    #[cfg(target_family = "wasm")]
-    _page: everview_driver::PageWatch,
 }
 
 impl FollowerSession {
-    pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
-        let weak = Rc::downgrade(shared);
-        let storage = settings.open_storage(move || update_if_running(&weak, |_| {}))?;
-        let Follow { mut urls, backend, poll_ms, views, token, user, mut domain, .. } = settings;
-        let own = domain.take_definitions().filter(|_| backend.is_some());
-        let views = views.or_else(|| Some(own?.text().into()));
-        let mut client = if backend.is_some() {
-            let name = urls.concat();
-            // Stored commands list URLs, while a name may have any characters.
-            urls = vec![format!("backend:{}", Digest::of(name.as_bytes()))];
-            Client::of_backend(&name, poll_ms, random()?, now())
-        } else {
-            let mut target = Target::nodes(urls.clone());
-            target.has_views = views.is_some();
-            Client::new(target, random()?, now())
-        };
-        let queue = CommandQueue::new(storage.map(|storage| CommandStore::new(storage, &urls)));
-        client.be_patient();
-        if queue.has_store() {
-            client.outlast_login();
-        }
+    pub(super) fn start(shared: &SharedState, mut settings: Follow) -> Result<Live<Connection>> {
+        let mut domain = std::mem::take(&mut settings.domain);
+        let own =
+            domain.take_definitions().filter(|_| !matches!(settings.origin, Origin::Nodes(..)));
         let mut state = shared.borrow_mut();
         state.bus = domain.take_bus()?();
         domain.add_views(&mut state.engine).map_err(Box::new)?;
-        if let Some(text) = &views {
-            state.engine.define(&definitions::parse(text)?).map_err(Box::new)?;
+        match (&settings.views, own) {
+            (Some((text, define)), _) => define(&mut state.engine, text)?,
+            (None, Some(own)) => own.define(&mut state.engine).map_err(Box::new)?,
+            (None, None) => {}
         }
         let (connection, receiver) = watch::channel(Connection::default());
         let connection = Rc::new(connection);
-        let listener = SessionListener {
-            state: Rc::downgrade(shared),
-            connection: Rc::downgrade(&connection),
+        let user = settings.user.take();
+        let place = settings.keep_place()?;
+        let is_opening = place.is_some();
+        let (source, store) = if let Origin::Local(start) = settings.origin {
+            (Source::Local(start(Rc::downgrade(shared), place)?.into()), None)
+        } else {
+            let (remote, store) = RemoteSource::start(shared, settings, place, &connection)?;
+            (Source::Remote(remote), store)
         };
-        let driver = Driver::new(client, token, listener);
-        if let Some(backend) = backend {
-            driver.set_backend(backend);
-        }
         state.session = Some(Self {
-            driver: Rc::clone(&driver),
+            source,
             outbox: Outbox::new(&state.engine),
             predictions: Predictions::default(),
             user,
-            queue,
+            queue: CommandQueue::new(store),
             cancelled: Vec::new(),
             finished: Vec::new(),
             unread: list_unread_failures(Rc::downgrade(shared)),
             outdated: Outdated::default(),
+            is_opening,
             has_loaded: false,
-            has_views: views.is_some(),
+            storage_problem: None,
             last_well: now(),
             error: None,
             playhead: Playhead::default(),
@@ -127,15 +130,9 @@ impl FollowerSession {
             rejected: watch::Sender::default(),
             #[cfg(all(feature = "devtools", target_family = "wasm"))]
             inspection: inspection::Inspection::default(),
-            #[cfg(target_family = "wasm")]
-            _page: {
-                let driver = Rc::clone(&driver);
-                everview_driver::PageWatch::new(move |change| driver.note_page(change))
-            },
         });
         drop(state);
-        driver.step(ClientInput::Tick);
-        Ok(Live(receiver))
+        Self::update(shared, |_, _| Ok(Live(receiver)))
     }
 
     /// Makes a change, and publishes its effects to the readers.
@@ -143,15 +140,38 @@ impl FollowerSession {
         shared: &SharedState,
         update: impl FnOnce(&mut Self, &mut Engine) -> Result<T>,
     ) -> Result<T> {
-        let driver = with_session(shared, |session, _| Rc::clone(&session.driver))?;
+        let driver = with_session(shared, |session, _| session.driver())?;
         let result = with_session(shared, |session, state| update(session, &mut state.engine));
-        driver.step(ClientInput::Tick);
+        match driver {
+            Some(driver) => driver.step(ClientInput::Tick),
+            None => publish_or_panic(shared, Self::publish_local),
+        }
         result?
     }
 
     pub(super) fn renew_token(shared: &SharedState) -> Result<()> {
-        with_session(shared, |session, _| Rc::clone(&session.driver))?.step(ClientInput::Renew);
+        if let Some(driver) = with_session(shared, |session, _| session.driver())? {
+            driver.step(ClientInput::Renew);
+        }
         Ok(())
+    }
+
+    fn driver(&self) -> Option<Rc<Driver>> {
+        match &self.source {
+            Source::Remote(remote) => Some(Rc::clone(&remote.driver)),
+            Source::Local(_) => None,
+        }
+    }
+
+    #[allow(
+        clippy::unused_self,
+        reason = "only a page with the feature `devtools` has a dashboard"
+    )]
+    fn note_rewind(&mut self, position: Option<Position>) {
+        core::cfg_select! {
+            all(feature = "devtools", target_family = "wasm") => { self.inspection.note_rewind(position); }
+            _ => { let _ = position; }
+        }
     }
 
     /// Returns the panic that has ended it. Its engine must not be used then.
@@ -172,85 +192,31 @@ impl FollowerSession {
         }
     }
 
-    /// Brings the engine up to date.
-    fn receive(&mut self, state: &mut ClientState, client: &mut Client) -> Result<()> {
-        self.panic().map_or(Ok(()), Err)?;
-        let mut identity = client.identity().clone();
-        identity.name = identity.name.or_else(|| self.user.clone());
-        self.predict(state, |all, ahead| all.set_identity(ahead, &identity));
-        while client.has_news() && self.error.is_none() {
-            let (applied, _) = self.outbox.confirmed(&mut state.engine, &mut state.bus, |engine| {
-                let applied = client.apply(engine);
-                if self.playhead.is_live() {
-                    engine.seek(engine.head());
-                }
-                applied
-            });
-            #[cfg(all(feature = "devtools", target_family = "wasm"))]
-            self.inspection.note_rewind(applied.as_ref().ok().and_then(|it| it.rewound));
-            applied.map_err(|error| Error::Views(error.to_string()))?;
-            self.predict(state, Predictions::settle);
+    fn publish_local(&mut self, state: &mut ClientState) {
+        let Source::Local(local) = &mut self.source else { return };
+        let mut connection = local.describe(&state.engine, self.has_loaded && self.error.is_none());
+        if let Some(error) = self.error.clone() {
+            local.end_writes(&error);
+            connection.close(error.clone());
+            for id in self.queue.waiting.keys().copied().collect::<Vec<_>>() {
+                self.decide(id.random, Err(error.clone()));
+            }
         }
-        client.compare(&state.engine);
-        self.submit_commands(state, client)
+        self.publish(state, connection);
     }
 
-    fn carry_out(
-        &mut self,
-        state: &mut ClientState,
-        client: &mut Client,
-        output: ClientOutput,
-    ) -> Result<()> {
-        match output {
-            ClientOutput::Decided { ticket, outcome } => {
-                self.decide(ticket, outcome.map_err(Error::Node));
-            }
-            _ if self.panic().is_some() => {}
-            ClientOutput::Opened { definitions, .. } if !self.has_views => {
-                self.define(&mut state.engine, &definitions)?;
-            }
-            // If they cannot be built, the client notices that the views differ.
-            ClientOutput::Redefined(definitions) => {
-                drop(self.define(&mut state.engine, &definitions));
-            }
-            ClientOutput::Ready { .. } => {
-                self.has_loaded = true;
-                self.submit_commands(state, client)?;
-            }
-            ClientOutput::Failed(error) => return Err(error.into()),
-            _ => {}
-        }
-        Ok(())
-    }
-
-    fn define(&mut self, engine: &mut Engine, text: &str) -> Result<()> {
-        let definitions = definitions::parse(text)?;
-        engine.expect_server_views(&definitions);
-        self.outdated.views.clear();
-        let Err(error) = engine.define(&definitions) else { return Ok(()) };
-        // If they are valid without the projectors here, their SQL needs a column that those lack.
-        let mut plain = Engine::default();
-        plain.expect_server_views(&definitions);
-        if plain.define(&definitions).is_ok() {
-            let views = plain.absent_views().iter().filter(|view| engine.view(view).is_some());
-            self.outdated.views = views.cloned().collect();
-        }
-        Err(Box::new(error).into())
-    }
-
-    /// Publishes the present state to all readers.
-    fn publish(&mut self, state: &mut ClientState, client: &Client) {
-        self.release_callers(client);
+    /// Publishes the present state to all readers. `connection` has what the source knows.
+    fn publish(&mut self, state: &mut ClientState, connection: Connection) {
         self.lists.retain(|list| list.has_reader());
         let connection = match self.panic() {
             Some(panic) => self.publish_panic(state, panic),
-            None => self.publish_rows(state, client),
+            None => self.publish_rows(state, connection),
         };
+        #[cfg(all(feature = "devtools", target_family = "wasm"))]
+        self.inspection.note_step(connection.status, &self.finished);
         send_changed(&self.pending, || self.queue.pending());
         send_changed(&self.rejected, || self.queue.rejected());
         send_changed(&self.connection, || connection);
-        #[cfg(all(feature = "devtools", target_family = "wasm"))]
-        self.inspection.note_step(client, &self.finished);
         for (command, result) in self.finished.drain(..) {
             command.deliver(result, &self.unread);
         }
@@ -268,45 +234,48 @@ impl FollowerSession {
         connection
     }
 
-    fn publish_rows(&mut self, state: &mut ClientState, client: &Client) -> Connection {
-        if !self.finished.is_empty() {
+    fn publish_rows(&mut self, state: &mut ClientState, mut connection: Connection) -> Connection {
+        if !self.finished.is_empty() && matches!(self.source, Source::Remote(_)) {
             self.predict(state, Predictions::settle);
         }
         let ClientState { engine, unready, .. } = state;
         self.playhead.settle(engine);
-        // A client that ends while it loads never gets all its events.
-        let is_ready = match client.phase() {
-            Phase::Closed => self.connection.borrow().is_ready,
-            _ => self.has_loaded && !client.is_reloading(),
-        };
-        *unready = (!is_ready).then(|| self.error.clone().unwrap_or(Error::Loading));
+        *unready = (!connection.is_ready).then(|| self.error.clone().unwrap_or(Error::Loading));
         for list in &mut self.lists {
             list.refresh(unready.clone().map_or(Ok(&mut *engine), Err));
         }
-        let problem = client.problem();
-        if is_ready || problem.is_none() {
+        if connection.is_ready || connection.problem.is_none() {
             self.last_well = now();
         }
-        let mut outdated = self.outdated.clone();
-        outdated.views.retain(|view| !client.outdated_views().contains(view));
-        outdated.views.extend_from_slice(client.outdated_views());
-        let notices = client.notices(engine).into_iter().chain(notices::of_rows(engine));
+        let storage = self.queue.notices().chain(self.storage_problem.clone());
+        connection.notices.extend(notices::of_rows(engine).chain(storage));
+        let outdated = connection.outdated.as_ref().and_then(Outdated::problem);
         Connection {
             is_overdue: READY_MS < now().millis_since(self.last_well),
-            status: client.status(),
-            is_ready,
-            node: client.node().map(str::to_owned),
-            user: client.identity().name.clone(),
-            progress: client.progress(),
-            problem: problem.or_else(|| outdated.problem()),
-            outdated: Some(outdated).filter(|it| *it != Outdated::default()),
+            problem: connection.problem.or(outdated),
             error: self.error.clone(),
-            notices: notices.chain(self.queue.notices()).collect(),
             pending: self.queue.waiting.len(),
             position: engine.position(),
             head: engine.head(),
+            ..connection
         }
     }
+}
+
+/// If publishing panics, the second attempt publishes the panic.
+fn publish_or_panic(
+    shared: &SharedState,
+    publish: impl Fn(&mut FollowerSession, &mut ClientState),
+) {
+    let _ = with_session(shared, &publish).or_else(|_| with_session(shared, &publish));
+}
+
+/// Runs a function from a task that may outlive the follower. Returns none if that has ended, or if it panics.
+fn with_running<T>(
+    state: &WeakState,
+    run: impl FnOnce(&mut FollowerSession, &mut ClientState) -> T,
+) -> Option<T> {
+    with_session(&state.upgrade()?, run).ok()
 }
 
 /// Computes a value if it has readers, and wakes them if it has changed.
@@ -317,7 +286,7 @@ fn send_changed<T: PartialEq>(sender: &watch::Sender<T>, value: impl FnOnce() ->
 }
 
 /// Starts the task that lists failures, and returns its channel.
-fn list_unread_failures(state: Weak<RefCell<ClientState>>) -> UnboundedSender<FailedCommand> {
+fn list_unread_failures(state: WeakState) -> UnboundedSender<FailedCommand> {
     let (sender, mut unread) = unbounded_channel();
     spawn_local(async move {
         while let Some(failed) = unread.recv().await {
@@ -328,10 +297,7 @@ fn list_unread_failures(state: Weak<RefCell<ClientState>>) -> UnboundedSender<Fa
 }
 
 /// Makes a change from a task that may outlive the follower.
-fn update_if_running(
-    state: &Weak<RefCell<ClientState>>,
-    change: impl FnOnce(&mut FollowerSession),
-) {
+fn update_if_running(state: &WeakState, change: impl FnOnce(&mut FollowerSession)) {
     if let Some(shared) = state.upgrade() {
         // The connection reports a panic.
         let _ = FollowerSession::update(&shared, |session, _| {
@@ -368,52 +334,5 @@ fn with_session<T>(
 impl Drop for FollowerSession {
     fn drop(&mut self) {
         self.connection.send_modify(|connection| connection.close(Error::stopped()));
-    }
-}
-
-/// The state does not belong to its driver, so that it ends with the last follower.
-struct SessionListener {
-    state: Weak<RefCell<ClientState>>,
-    connection: Weak<watch::Sender<Connection>>,
-}
-
-impl SessionListener {
-    /// Runs a function, and closes the client if that fails or the follower is gone.
-    fn run(
-        &self,
-        client: &mut Client,
-        run: impl FnOnce(&mut FollowerSession, &mut ClientState, &mut Client) -> Result<()>,
-    ) {
-        let result = self.state.upgrade().ok_or_else(Error::stopped).and_then(|shared| {
-            with_session(&shared, |session, state| {
-                run(session, state, client).inspect_err(|error| session.error = Some(error.clone()))
-            })?
-        });
-        if let Err(error) = result {
-            client.step(now(), ClientInput::Close { problem: Some(&error.to_string()) });
-            // Nothing else can be published while the state stays borrowed.
-            let is_stuck =
-                self.state.upgrade().is_some_and(|state| state.try_borrow_mut().is_err());
-            if let Some(connection) = self.connection.upgrade().filter(|_| is_stuck) {
-                connection.send_modify(|connection| connection.close(error));
-            }
-        }
-    }
-}
-
-impl Listener for SessionListener {
-    fn take_news(&self, client: &mut Client) {
-        self.run(client, FollowerSession::receive);
-    }
-
-    fn carry_out(&self, client: &mut Client, output: ClientOutput) {
-        self.run(client, |session, state, client| session.carry_out(state, client, output));
-    }
-
-    fn end_step(&self, client: &Client, _: ClientInput<'_>) {
-        let Some(shared) = self.state.upgrade() else { return };
-        let publish = || with_session(&shared, |session, state| session.publish(state, client));
-        // If that panics, the second attempt publishes the panic.
-        let _ = publish().or_else(|_| publish());
     }
 }

@@ -6,10 +6,8 @@
 mod browser;
 #[cfg(not(target_family = "wasm"))]
 mod folder;
-#[cfg(target_family = "wasm")]
-mod indexed_db;
 
 #[cfg(target_family = "wasm")]
 pub(super) use browser::RecordStorage;
 #[cfg(not(target_family = "wasm"))]
-pub(super) use folder::RecordStorage;
+pub(super) use folder::{RecordStorage, if_found, sync_folder};

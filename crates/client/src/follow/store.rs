@@ -103,6 +103,8 @@ pub(super) struct CommandStore {
     pub(super) storage: RecordStorage,
     /// The URLs that the follower was given. Commands for other nodes are left alone.
     nodes: Vec<String>,
+    /// Commands for this name are taken too, but none is stored under it.
+    shared_name: Option<String>,
     /// The records that have been read.
     known: BTreeSet<(CommandId, &'static str)>,
     pub(super) commands: BTreeMap<CommandId, CommandRecord>,
@@ -112,11 +114,16 @@ pub(super) struct CommandStore {
 }
 
 impl CommandStore {
-    pub(super) fn new(storage: RecordStorage, urls: &[String]) -> Self {
+    pub(super) fn new(
+        storage: RecordStorage,
+        urls: &[String],
+        shared_name: Option<String>,
+    ) -> Self {
         let node = |url: &String| url.split('?').next().unwrap_or(url).trim_end_matches('/').into();
         Self {
             storage,
             nodes: urls.iter().map(node).collect(),
+            shared_name,
             known: BTreeSet::new(),
             commands: BTreeMap::new(),
             failures: BTreeMap::new(),
@@ -153,7 +160,10 @@ impl CommandStore {
                     self.damaged += 1;
                     return self.remove(id);
                 };
-                if nodes.split(' ').any(|node| self.nodes.iter().any(|own| own == node)) {
+                if nodes
+                    .split(' ')
+                    .any(|node| self.nodes.iter().chain(&self.shared_name).any(|own| own == node))
+                {
                     self.commands.insert(id, record);
                 }
             }

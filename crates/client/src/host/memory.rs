@@ -30,7 +30,7 @@ impl MemoryHost {
     ) -> Result<T> {
         self.with(|state| {
             let result = task(state);
-            #[cfg(feature = "follow")]
+            #[cfg(feature = "backend")]
             state.refresh_lists();
             result
         })
@@ -72,6 +72,14 @@ impl Host for MemoryHost {
         self.change(move |state| {
             let now = state.now()?;
             Ok(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &command)?)
+        })
+    }
+
+    #[cfg(feature = "backend")]
+    fn decide(&self, command: Command) -> Result<(Outcome, Vec<NewEvent>)> {
+        self.with(move |state| {
+            let now = state.now()?;
+            Ok(state.bus.decide_checked(&mut state.engine, EPOCH, now, &command)?)
         })
     }
 
@@ -125,7 +133,7 @@ impl Host for MemoryHost {
         })
     }
 
-    #[cfg(feature = "follow")]
+    #[cfg(feature = "backend")]
     fn watch(&self, at: Option<Position>, mut list: crate::follow::BoxedList) {
         // A list that the engine cannot take gets the error in place of rows.
         if let Err(error) = self.with(|_| Ok(())) {

@@ -70,6 +70,10 @@ impl Host for NodeHost {
         Ok(self.changed(self.node.dispatch(command))?)
     }
 
+    fn decide(&self, _: Command) -> Result<(Outcome, Vec<NewEvent>)> {
+        Err(Error::Views("expected `Everview::in_memory()` for `decide`: a node stores its events itself, so call `dispatch`".into()))
+    }
+
     fn append(&self, events: Vec<NewEvent>) -> Result<Vec<Position>> {
         Ok(self.changed(self.node.append(&events))??)
     }

@@ -53,7 +53,7 @@ pub(super) fn command_action<T: Send + Sync + 'static>(
         let (shown, mut component) = (Rc::clone(&shown), component.clone());
         let mut delivery: Pin<Box<dyn Future<Output = Result<Delivery>>>> = match &source {
             PageSource::Follower(follower) => Box::pin(follower.send(command.clone())),
-            PageSource::Own(log, _) => Box::pin(ready(Ok(log.decide(command.clone()).into()))),
+            PageSource::Own(log, _) => Box::pin(ready(Ok(log.outcome_of(command.clone()).into()))),
         };
         async move {
             let mut cleanup = pin!(component.changed());

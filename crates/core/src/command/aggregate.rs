@@ -23,6 +23,8 @@ use crate::projection::StreamPatterns;
 /// without events.
 ///
 /// This is the short form of a [`Decider`](super::Decider) that needs no settings of its own.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/aggregate.md"))]
 pub trait Aggregate: Default {
     /// The events of its stream.
     type Event: Message;

@@ -11,7 +11,9 @@ use super::{DispatchError, Draft, EventStore, FoundRow, RowRange, StreamEvents, 
 use crate::encoding::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
-/// The circumstances in which a command is decided.
+/// What a decider knows beside its state: the stream, the time, the sender and the rows of views.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/context.md"))]
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     /// The name of the stream.
@@ -114,8 +116,8 @@ impl<'a> Context<'a> {
     /// is [`DispatchError::Undecided`] whatever the decider returns.
     ///
     /// ```
-    /// use everview_core::command::Context;
-    /// use everview_core::{Timestamp, Value};
+    /// use everview::Context;
+    /// use everview::values::{Timestamp, Value};
     ///
     /// fn may_comment(context: &Context<'_>, project: &str) -> bool {
     ///     let Some(user) = context.metadata("identity") else { return false };

@@ -32,8 +32,11 @@ use read_set::{ReadSet, RecordingStore};
 ///
 /// ```
 /// use everview_core::command::{Fields, Message, MessageError, ObjectWriter, Outbox};
-/// use everview_core::json::Json;
-/// use everview_core::{Command, CommandBus, Decider, Engine, Outcome, Position, Timestamp};
+/// use everview::values::json::Json;
+/// use everview::command::{CommandBus, Decider, Outcome};
+/// use everview::engine::Engine;
+/// use everview::values::Timestamp;
+/// use everview::{Command, Position};
 ///
 /// /// A seat that goes to whoever asks first. Command and event have the same form.
 /// struct Seats;

@@ -18,7 +18,8 @@ use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastEr
 ///
 /// ```
 /// use everview_core::command::{EventStore, Past};
-/// use everview_core::{Epoch, Log, NewEvent, Position};
+/// use everview::engine::{Epoch, Log};
+/// use everview::{NewEvent, Position};
 ///
 /// let event = |id: &str| NewEvent {
 ///     id: id.into(),

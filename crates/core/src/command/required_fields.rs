@@ -35,7 +35,7 @@ impl CommandBus {
     /// [`super::Fields`] are found.
     ///
     /// ```
-    /// use everview_core::command::{CommandBus, Need};
+    /// use everview::command::{CommandBus, Need};
     /// use everview_core::orders::Orders;
     ///
     /// let mut bus = CommandBus::new();

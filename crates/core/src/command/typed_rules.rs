@@ -55,6 +55,10 @@ pub(super) trait TypedRules {
         if let Some(reason) = Self::foreign_stream(context) {
             return Ok(Err(reason));
         }
+        if size_of::<Self::State>() != 0 && context.lacks_earlier_events() {
+            let problem = "the log begins with a state, and lacks the events before it".into();
+            return Err(DispatchError::Undecided { command_type: command_type.into(), problem });
+        }
         // The state is taken out meanwhile, so that an error leaves none that is half folded.
         let known = cached.take().and_then(|it| Some((it.state.downcast().ok()?, it.version)));
         let (mut state, folded): (Box<Self::State>, _) = known.unwrap_or_default();

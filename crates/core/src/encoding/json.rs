@@ -26,7 +26,7 @@ pub const MAX_DEPTH: usize = 128;
 /// A valid JSON value, which borrows its text.
 ///
 /// ```
-/// use everview_core::json::Json;
+/// use everview::values::json::Json;
 ///
 /// let order = Json::parse(r#"{"total": 1299, "tags": ["new"]}"#)?;
 /// assert_eq!(order.get("total").and_then(|total| total.as_i64()), Some(1299));
@@ -88,7 +88,7 @@ impl<'a> Json<'a> {
     /// may not be valid JSON.
     ///
     /// ```
-    /// use everview_core::json::Json;
+    /// use everview::values::json::Json;
     ///
     /// assert_eq!(Json::parse(r#"["Z\u00fcrich"]"#)?.unescaped(), r#"["Zürich"]"#);
     /// # Ok::<(), everview_core::json::JsonError>(())
@@ -195,7 +195,7 @@ impl<'a> Members<'a> {
     /// Returns the next field: its name with quotes and escapes, and its value.
     ///
     /// ```
-    /// use everview_core::json::Json;
+    /// use everview::values::json::Json;
     ///
     /// let mut members = Json::parse(r#"{"tot\u0061l": 1299}"#)?.members();
     /// let (name, _) = members.next_as_written().unwrap();

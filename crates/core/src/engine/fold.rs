@@ -42,7 +42,7 @@ use crate::log::EventBlock;
 use crate::log::rows::{ROW_STREAM, START_TYPE, view_of_type};
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, BatchedProjection, EventScope, FlatData, KindOf,
-    PendingEvent, ProjectorInput, ROW_PLAN,
+    PendingEvent, ProjectorInput, ROW_EVENT, ROW_PLAN,
 };
 use crate::table::{ChangeRecorder, EventTimeClock};
 use crate::value::cell::Dictionary;
@@ -380,6 +380,9 @@ impl ViewState {
         match &self.fold {
             _ if self.is_elsewhere => None,
             FoldStrategy::Declared(_) if is_own => Some(ROW_PLAN),
+            FoldStrategy::Projector(projector) if is_own => {
+                projector.takes_rows().then_some(ROW_EVENT)
+            }
             FoldStrategy::Batched(projector) if rows_of.is_some() || event_type == START_TYPE => {
                 (is_own && projector.takes_rows()).then_some(0)
             }

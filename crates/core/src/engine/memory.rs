@@ -65,6 +65,7 @@ pub struct Checkpointed {
 
 impl Engine {
     /// Returns the number and the memory of its checkpoints.
+    #[doc(hidden)]
     pub fn checkpointed(&self) -> Checkpointed {
         let ViewSet { checkpoints, all, deferred, .. } = &self.views;
         let both = || deferred.iter().map(|deferred| &deferred.checkpoints).chain([checkpoints]);
@@ -77,11 +78,13 @@ impl Engine {
     /// Sets the storage to which the engine and its forks spill data that is seldom needed, when
     /// they have to take less memory ([`Engine::thin`]). Results do not depend on it. An engine
     /// that already has a storage keeps it.
+    #[doc(hidden)]
     pub fn spill_to(&mut self, storage: &ColdStorage) {
         self.log.set_storage(storage);
     }
 
     /// Returns the storage that it spills to, if it has one.
+    #[doc(hidden)]
     pub const fn storage(&self) -> Option<&ColdStorage> {
         self.log.storage()
     }
@@ -89,6 +92,7 @@ impl Engine {
     /// Returns the error if spilled data could not be read back. The engine then stands still: its
     /// rows stay those of [`Engine::position`], and everything that needs more is refused or not
     /// done.
+    #[doc(hidden)]
     pub fn failure(&self) -> Option<&ColdError> {
         self.log.failure()
     }
@@ -103,6 +107,7 @@ impl Engine {
     ///
     /// Returns true if there was anything to do. With a storage, it first [builds the past](Engine::build_past)
     /// of a long load, and later loads write theirs at once, so that it can be spilled as it grows.
+    #[doc(hidden)]
     pub fn thin(&mut self) -> bool {
         if self.storage().is_some() {
             self.require_past(Position::START);
@@ -122,6 +127,7 @@ impl Engine {
     /// # let mut engine = everview_core::Engine::default();
     /// engine.thin_to(512 << 20);
     /// ```
+    #[doc(hidden)]
     pub fn thin_to(&mut self, bytes: usize) -> bool {
         let mut is_thinned = false;
         while self.memory().total() + self.checkpointed().rows > bytes && self.thin() {
@@ -149,6 +155,7 @@ impl Engine {
     }
 
     /// Returns the memory of the engine by purpose.
+    #[doc(hidden)]
     pub fn memory(&self) -> Memory {
         let beside = || [&self.building, &self.previous].into_iter().flatten();
         let views = || beside().map(|build| &build.views).chain([&self.views]);

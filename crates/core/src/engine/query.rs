@@ -57,7 +57,8 @@ impl Engine {
     /// [`Engine::find`] also reports stale rows.
     ///
     /// ```
-    /// use everview_core::{Engine, Read, ReadError};
+    /// use everview::engine::Engine;
+    /// use everview::views::{Read, ReadError};
     ///
     /// let read = Read { view: "orders".into(), ..Read::default() };
     /// let refused = Engine::default().query(&read, None);
@@ -67,6 +68,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the query is invalid or its cursor does not fit.
+    #[doc(hidden)]
     pub fn query(&mut self, read: &Read, now: Option<Timestamp>) -> Result<Answer, ReadError> {
         let selection = read.clone().into();
         Ok(self.find_with(&selection, now, |_, _, _| Vec::new())?.into())
@@ -75,7 +77,8 @@ impl Engine {
     /// Returns the rows of a selection at the playhead. If `now` is given, they come with their age.
     ///
     /// ```
-    /// use everview_core::{Engine, Selection};
+    /// use everview::engine::Engine;
+    /// use everview::Selection;
     ///
     /// let found = Engine::default().find(&Selection::select("SELECT 6 * 7 AS n").counted(), None)?;
     /// let mut json = String::new();
@@ -153,6 +156,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
+    #[doc(hidden)]
     pub fn query_at(
         &mut self,
         position: Position,
@@ -187,6 +191,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
+    #[doc(hidden)]
     pub fn explain(&mut self, read: &Read) -> Result<Explain, ReadError> {
         Ok(self.query(read, None)?.explain)
     }
@@ -199,6 +204,7 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::query`], and an error if the aggregates are invalid or
     /// cannot be computed.
+    #[doc(hidden)]
     pub fn aggregate(
         &mut self,
         read: &Read,
@@ -295,6 +301,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
+    #[doc(hidden)]
     pub fn subscribe(&mut self, read: &Read) -> Result<u64, ReadError> {
         self.subscribe_to(&read.clone().into())
     }
@@ -305,6 +312,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`], and an error for a `SELECT`.
+    #[doc(hidden)]
     pub fn subscribe_to(&mut self, selection: &Selection) -> Result<u64, ReadError> {
         if selection.read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
@@ -329,6 +337,7 @@ impl Engine {
     ///
     /// Returns an error if there is no subscription with this number, or if its query no longer
     /// fits the current views.
+    #[doc(hidden)]
     pub fn poll(&mut self, subscription: u64, now: Option<Timestamp>) -> Result<Batch, ReadError> {
         let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
         let deltas =
@@ -342,6 +351,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::poll`].
+    #[doc(hidden)]
     pub fn poll_changed(&mut self, subscription: u64) -> Result<bool, ReadError> {
         let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
         let poll = |source: &mut ReadSource<'_>, dictionary: &mut _| {
@@ -352,6 +362,7 @@ impl Engine {
 
     /// Returns the net changes to the rows of a view since the last call. The first call returns
     /// all rows as new. Returns nothing if there is no such view.
+    #[doc(hidden)]
     pub fn drain_deltas(&mut self, view: &str) -> Vec<Delta> {
         let Ok(number) = self.views.number(view) else { return Vec::new() };
         if !self.subscriptions.whole.contains_key(view) {
@@ -371,17 +382,20 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if there is no subscription with this number.
+    #[doc(hidden)]
     pub fn has_news(&self, subscription: u64) -> Result<bool, ReadError> {
         let unknown = ReadError::UnknownSubscription { number: subscription };
         Ok(self.subscriptions.all.get(&subscription).ok_or(unknown)?.has_news())
     }
 
     /// Returns the name of the view that a subscription reads, if there is one with this number.
+    #[doc(hidden)]
     pub fn subscribed_view(&self, subscription: u64) -> Option<&str> {
         Some(self.subscriptions.all.get(&subscription)?.selection.view())
     }
 
     /// Ends a subscription. Returns false if there is none with this number.
+    #[doc(hidden)]
     pub fn unsubscribe(&mut self, subscription: u64) -> bool {
         self.subscriptions.all.remove(&subscription).is_some()
     }

@@ -164,6 +164,7 @@ impl Engine {
     }
 
     /// Returns a snapshot like [`Engine::snapshot_of_views`] that is larger, but smaller after gzip.
+    #[doc(hidden)]
     pub fn uncompressed_snapshot_of_views(&mut self) -> Vec<u8> {
         let pack = |it: Vec<u8>| packed::pack_with(packed::uncompressed, MAGIC, VERSION, &it);
         self.snapshot_content(&[], None).map_or_default(pack)
@@ -172,6 +173,7 @@ impl Engine {
     /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](crate::Log::is_window), which
     /// has to be given the streams of all events, each with a number of its events. A stream may
     /// come several times. The result is empty if the numbers do not add up to the head.
+    #[doc(hidden)]
     pub fn snapshot_of_window(&mut self, counts: impl Iterator<Item = (String, u64)>) -> Vec<u8> {
         // Keys that are set aside refer to the codes that the window has for its streams.
         let mut streams = NameTable::default();
@@ -285,7 +287,7 @@ impl Engine {
     /// Rust are not checked.
     ///
     /// ```
-    /// use everview_core::{Definitions, Engine, TableDefinition, ViewDefinition};
+    /// use everview::engine::{Definitions, Engine, TableDefinition, ViewDefinition};
     ///
     /// let orders = TableDefinition { key: vec!["subject".into()], ..TableDefinition::default() };
     /// let definitions = Definitions {
@@ -320,6 +322,7 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::resume`], and [`RestoreError::Position`] or
     /// [`RestoreError::Digest`] if it is another snapshot. Nothing is changed then.
+    #[doc(hidden)]
     pub fn resume_at(
         &mut self,
         bytes: &[u8],
@@ -349,7 +352,8 @@ impl Engine {
     /// the past. Indexes, subscriptions and the storage for spilled data stay.
     ///
     /// ```
-    /// use everview_core::{Definitions, Engine, Read, TableDefinition, ViewDefinition};
+    /// use everview::engine::{Definitions, Engine, TableDefinition, ViewDefinition};
+    /// use everview::views::Read;
     ///
     /// let orders = TableDefinition { key: vec!["subject".into()], ..TableDefinition::default() };
     /// let mut engine = Engine::default();
@@ -364,6 +368,7 @@ impl Engine {
     /// assert!(engine.poll(number, None)?.deltas.is_empty());
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(hidden)]
     pub fn go_on_as(&mut self, engine: Self) {
         self.replace(engine);
     }

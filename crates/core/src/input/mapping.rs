@@ -120,7 +120,7 @@ impl NewEvent {
     /// out, since [`Event::to_json`](crate::Event::to_json) adds them for the event's place in one log.
     ///
     /// ```
-    /// use everview_core::NewEvent;
+    /// use everview::NewEvent;
     ///
     /// let json = r#"{"specversion":"1.0","id":"1","source":"/shop","type":"Paid","subject":"order-1"}"#;
     /// let event = NewEvent::from_json(json)?;

@@ -145,8 +145,8 @@ impl Timestamp {
     /// RFC 3339 or milliseconds, and if it is not clear which moment is meant.
     ///
     /// ```
-    /// use everview_core::Timestamp;
-    /// use everview_core::json::Json;
+    /// use everview::values::Timestamp;
+    /// use everview::values::json::Json;
     ///
     /// let time = Timestamp::from_formatted(Json::parse("20260113")?);
     /// assert_eq!(time, Some("2026-01-13T00:00:00Z".parse()?));

@@ -21,6 +21,8 @@ const ENVELOPE: [&str; 7] = ["specversion", "id", "source", "type", "subject", "
 /// An event that is not in a log yet.
 ///
 /// `source` and `id` together identify it. A log adds it only once.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/new-event.md"))]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewEvent {
     /// The event's id, unique within the source.
@@ -70,7 +72,7 @@ impl NewEvent {
     /// Returns the same event with a sender, whom views read as `caused_by`.
     ///
     /// ```
-    /// use everview_core::NewEvent;
+    /// use everview::NewEvent;
     ///
     /// let event = NewEvent::from_json(r#"{"id":"1","source":"/shop","type":"Paid"}"#)?.by("ada");
     /// assert!(event.to_json().ends_with(r#""everviewuser":"ada"}"#));

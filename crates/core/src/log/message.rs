@@ -15,8 +15,8 @@ use derived::{DatumReader, SerdeError};
 /// A command or an event that can be written as a type name with JSON data, and read back.
 ///
 /// ```
-/// use everview_core::json::Json;
-/// use everview_core::command::{Fields, Message, MessageError, ObjectWriter};
+/// use everview::values::json::Json;
+/// use everview::command::{Fields, Message, MessageError, ObjectWriter};
 ///
 /// #[derive(Debug, PartialEq)]
 /// enum Counter {
@@ -175,7 +175,7 @@ fn wrong_field(
 /// Writes a JSON object field by field.
 ///
 /// ```
-/// use everview_core::command::ObjectWriter;
+/// use everview::command::ObjectWriter;
 ///
 /// let data = ObjectWriter::new().text("sku", "tea").integer("quantity", 2).finish();
 /// assert_eq!(data, r#"{"sku":"tea","quantity":2}"#);

@@ -70,7 +70,8 @@ impl Log {
     /// ones. The search reads only a few events.
     ///
     /// ```
-    /// use everview_core::{Log, Position};
+    /// use everview::engine::Log;
+    /// use everview::Position;
     ///
     /// assert_eq!(Log::new().partition_point(|event| &*event.id < "b"), Position::START);
     /// ```

@@ -249,7 +249,7 @@ impl Iterator for OrderStream {
 ///
 /// ```
 /// use everview_core::orders::OrderStream;
-/// use everview_core::{Epoch, Log};
+/// use everview::engine::{Epoch, Log};
 ///
 /// let mut log = Log::new();
 /// for event in OrderStream::new(7).events().take(1_000) {

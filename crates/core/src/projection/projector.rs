@@ -6,6 +6,8 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::{ProjectError, ProjectorInput, StreamPatterns};
+use crate::encoding::json::Json;
+use crate::log::rows::ROW_STREAM;
 use crate::sql::{JsonNesting, NumberType};
 use crate::table::ChangeRecorder;
 use crate::unwind::catch_panic;
@@ -57,6 +59,16 @@ pub(crate) trait AnyProjector: fmt::Debug {
         Vec::new()
     }
 
+    /// Returns true if it also folds the [row events](crate::rows) of its view, with [`ROW_EVENT`] as their index.
+    fn takes_rows(&self) -> bool {
+        false
+    }
+
+    /// Checks that it can take a row.
+    fn check_row(&self, _row: Json<'_>) -> Result<(), ProjectError> {
+        Ok(())
+    }
+
     /// Folds an event whose type has this index in [`AnyProjector::event_types`].
     fn fold(
         &self,
@@ -79,6 +91,9 @@ pub struct DirectProjector(pub(crate) Rc<dyn AnyProjector>);
 /// Stands for the index of a type if the projector reads only other versions of that type.
 pub(super) const OTHER_VERSION: usize = usize::MAX;
 
+/// Stands for the index of the type of a view's row events.
+pub(crate) const ROW_EVENT: usize = usize::MAX - 1;
+
 impl dyn AnyProjector {
     /// Returns the index of an event type, or none if such events do not concern the projector.
     pub(crate) fn type_index(&self, event_type: &str) -> Option<usize> {
@@ -97,7 +112,12 @@ impl dyn AnyProjector {
         recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
         let streams = self.streams();
-        if !streams.is_all() && !streams.has(input.log.subject_name(input.event.stream)) {
+        let stream = || input.log.subject_name(input.event.stream);
+        let is_read = match type_index {
+            ROW_EVENT => stream() == ROW_STREAM,
+            _ => streams.is_all() || streams.has(stream()),
+        };
+        if !is_read {
             return Ok(());
         }
         if let Some(first) = recorder.table.blocked.behind(input.event.stream) {

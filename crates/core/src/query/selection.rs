@@ -19,12 +19,14 @@ use crate::{Position, Row, Value};
 /// that were added.
 ///
 /// ```
-/// use everview_core::Selection;
+/// use everview::Selection;
 ///
 /// let third_page = Selection::new("orders").order("total DESC").skip(40).limit(20).counted();
 /// let regions = Selection::select("SELECT region, SUM(total) AS total FROM orders GROUP BY region");
 /// # let _ = (third_page, regions);
 /// ```
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/selection.md"))]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct Selection {

@@ -15,14 +15,17 @@ use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use super::{AsKey, EventContext, RowKey as _, ViewRow};
-use crate::command::Message;
-use crate::log::message::derived::unsupported_types;
-use crate::projection::{AnyProjector, ProjectorInput, Rows, StreamPatterns, aliases_of};
+use crate::command::{Message, MessageError};
+use crate::encoding::json::Json;
+use crate::log::message::derived::{read_any, unsupported_types};
+use crate::projection::{
+    AnyProjector, ProjectorInput, ROW_EVENT, Rows, StreamPatterns, aliases_of,
+};
 use crate::sql::{JsonNesting, NumberType};
 use crate::table::Slot;
 use crate::value::cell::Cell;
 use crate::value::codec::SerializePurpose;
-use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Value};
+use crate::{DefineError, DefineProblem, Domain, Engine, Event, ProjectError, Value};
 
 /// The result of folding an event. An error, such as `Err("no such order".into())`, quarantines the event and
 /// undoes its changes.
@@ -34,6 +37,8 @@ type TableHandler<R> =
 /// A view whose rows are the struct `R`. An event may change or remove any of them.
 ///
 /// The columns are the fields of `R`, those of its key first. Lists and objects reach all readers as such.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/table-view.md"))]
 #[must_use = "a view does nothing until it is added to a `Domain` or an `Everview`"]
 pub struct TableView<R> {
     streams: StreamPatterns,
@@ -41,6 +46,13 @@ pub struct TableView<R> {
     nesting: Vec<JsonNesting>,
     numbers: Vec<NumberType>,
     routes: EventRoutes<TableHandler<R>>,
+    /// Present if it takes a backend's rows. Other programs need not link that.
+    row_events: Option<RowEvents<R>>,
+}
+
+struct RowEvents<R> {
+    read: fn(Json<'_>) -> Result<R, MessageError>,
+    fold: fn(&mut TableRows<'_, R>, &ProjectorInput<'_>) -> Projected,
 }
 
 impl<R: ViewRow + Default + Serialize> TableView<R> {
@@ -48,6 +60,26 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
     pub fn new<E: Message>(
         project: impl Fn(&mut TableRows<'_, R>, E, &EventContext<'_>) -> Projected + Send + 'static,
     ) -> Self {
+        Self::without_events().and(project)
+    }
+
+    /// Creates a view that reads no events, for one of a backend's tables.
+    pub fn of_rows() -> Self {
+        Self::without_events().with_rows()
+    }
+
+    /// Lets the view also take the rows that a backend returns from `start` or `rows`.
+    pub fn with_rows(self) -> Self {
+        Self {
+            row_events: Some(RowEvents {
+                read: read_any,
+                fold: |rows, input| rows.fold_row_event(input),
+            }),
+            ..self
+        }
+    }
+
+    fn without_events() -> Self {
         let mut layout = RowLayout::of::<R>(SerializePurpose::NestedRow).with_key(R::KEY);
         // A program that declares no types links no conversions.
         if const { !R::COLUMN_TYPES.is_empty() } {
@@ -55,7 +87,7 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
         }
         let (nesting, streams) = (layout.nesting().collect(), StreamPatterns::default());
         let numbers = layout.numbers().collect();
-        Self { streams, nesting, numbers, layout, routes: EventRoutes::new() }.and(project)
+        Self { streams, nesting, numbers, layout, routes: EventRoutes::new(), row_events: None }
     }
 
     /// Limits the view to the events of some streams. A pattern is a name, or the beginning of names before a
@@ -142,9 +174,20 @@ impl<R: ViewRow + Default + Serialize> AnyProjector for TableView<R> {
         self.layout.notices()
     }
 
+    fn takes_rows(&self) -> bool {
+        self.row_events.is_some()
+    }
+
+    fn check_row(&self, row: Json<'_>) -> Projected {
+        self.row_events.as_ref().map_or(Ok(()), |it| Ok((it.read)(row).map(drop)?))
+    }
+
     fn fold(&self, type_index: usize, input: &ProjectorInput<'_>, rows: Rows<'_>) -> Projected {
         let stream = (input.log.subject_name(input.event.stream), input.event.names.subject);
         let mut rows = TableRows { layout: &self.layout, rows, stream, row_type: PhantomData };
+        if let Some(row_events) = self.row_events.as_ref().filter(|_| type_index == ROW_EVENT) {
+            return (row_events.fold)(&mut rows, input);
+        }
         self.routes
             .handlers(type_index)
             .try_for_each(|(handler, index)| handler(&mut rows, index, input))
@@ -161,6 +204,8 @@ impl<R> fmt::Debug for TableView<R> {
 /// The rows of a [`TableView`], while it folds one event.
 ///
 /// Its calls fail if a part of a key is `None`, or if a row cannot be stored, as with NaN in it.
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/table-rows.md"))]
 #[derive(Debug)]
 pub struct TableRows<'a, R> {
     layout: &'a RowLayout,
@@ -211,6 +256,23 @@ impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
         let slot = self.slot(&key.to_key())?;
         self.rows.recorder.put(slot, None);
         Ok(())
+    }
+
+    fn fold_row_event(&mut self, input: &ProjectorInput<'_>) -> Projected {
+        let fold = |event: &Event<'_>| {
+            let data = Json::from_checked(&event.data);
+            if let Some(row) = data.get("row") {
+                return self.insert(read_any(row)?);
+            }
+            let parts = data.get("key").into_iter().flat_map(Json::elements);
+            let key: Vec<Value> = parts.filter_map(Value::from_json).collect();
+            let Rows { dictionary, recorder } = &mut self.rows;
+            if let Some(slot) = recorder.table.find_row(&key, dictionary) {
+                recorder.put(slot, None);
+            }
+            Ok(())
+        };
+        input.with_event(fold).ok_or("the log cannot read the event back")?
     }
 
     fn find_slot(&self, key: &R::Key) -> Option<Slot> {

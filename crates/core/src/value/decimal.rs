@@ -27,13 +27,15 @@ const LARGEST: i32 = 309;
 /// [`Decimal::round`] does.
 ///
 /// ```
-/// use everview_core::Decimal;
+/// use everview::Decimal;
 ///
 /// let sum = "0.1".parse::<Decimal>()? + "0.2".parse()?;
 /// assert_eq!(format!("{sum} {:.2}", sum * 3), "0.3 0.90");
 /// assert_eq!("1.2345678901234567e-5".parse::<Decimal>()?.to_string(), "0.000012345678901235");
 /// # Ok::<(), everview_core::DecimalError>(())
 /// ```
+///
+#[cfg_attr(not(doctest), doc = include_str!("../../docs/decimal.md"))]
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Decimal {
     /// The bytes of an `i128` in little-endian order. An aligned `i128` would make [`crate::Value`]

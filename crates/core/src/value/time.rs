@@ -26,7 +26,7 @@ pub(crate) use parse::{DateNumbers, WrittenTime};
 /// text.
 ///
 /// ```
-/// use everview_core::Timestamp;
+/// use everview::values::Timestamp;
 ///
 /// let time: Timestamp = "2011-10-11 13:45:40.276000+02:00".parse()?;
 /// assert_eq!(time.to_string(), "2011-10-11T11:45:40.276Z");

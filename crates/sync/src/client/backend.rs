@@ -32,6 +32,8 @@ mod lists;
 mod page;
 mod page_format;
 mod row_index;
+#[cfg(feature = "serde")]
+mod sent;
 mod state;
 mod tail;
 
@@ -182,8 +184,8 @@ pub(super) struct BackendState {
     rows: RowIndex,
     /// The views that lack their state, each with the digest of its definition.
     missing: Vec<(String, String)>,
-    /// A view whose rows `start` has returned, and a column that none of them had.
-    lacking_column: Option<(String, String)>,
+    /// A view that has not taken the rows which `start` has returned for it.
+    unfit_view: Option<(String, state::Unfit)>,
     /// Tables, each with a column that no row of its last whole list had.
     pub(super) unlisted_columns: Vec<(String, String)>,
     /// The end of the events that the engine has.

@@ -15,7 +15,7 @@ use everview_core::{
 
 use super::DefinitionsError;
 use super::tree::{self, KnownFields, TreeNode, UnplacedError};
-use crate::wire::AUDIT_TYPE;
+use crate::AUDIT_TYPE;
 
 pub(super) const TABLE: [&str; 12] = [
     "key",

@@ -148,10 +148,12 @@ impl LocalLog {
         self.require_unsealed()?;
         let after = engine.head();
         engine.seek(after);
-        let mut outcome = Outbox::new(engine).dispatch(engine, bus, now, &command);
+        let mut outbox = Outbox::new(engine);
+        outbox.set_user(command.identity().map(String::from));
+        let mut outcome = outbox.dispatch(engine, bus, now, &command);
         if let (Err(DispatchError::NoDecider { .. }), Some(events)) = (&outcome, expected) {
             let command = Predictions::expecting(engine, bus, command, events);
-            outcome = Outbox::new(engine).dispatch(engine, bus, now, &command);
+            outcome = outbox.dispatch(engine, bus, now, &command);
         }
         let outcome = outcome?;
         if let Some(breakage) =

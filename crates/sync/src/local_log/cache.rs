@@ -5,8 +5,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use everview_core::Position;
 use everview_core::json::Json;
+use everview_core::{Engine, Position};
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
@@ -66,6 +66,15 @@ impl LocalLog {
     /// false, and changes nothing, if the head has another format.
     pub fn restore(&mut self, head: &str) -> bool {
         self.read_head(head).is_some()
+    }
+
+    /// Does the same, and gives the engine the events of the cache's blocks.
+    pub fn restore_with(&mut self, engine: &mut Engine, head: &str, blocks: &[Vec<u8>]) {
+        if self.restore(head) {
+            for block in blocks {
+                engine.receive(&mut self.reader.clone(), block);
+            }
+        }
     }
 
     fn read_head(&mut self, head: &str) -> Option<()> {

@@ -146,7 +146,10 @@ fn file_problems(path: &Path, text: &str) -> Vec<String> {
     if path.ends_with("mod.rs") {
         problems.push(format!("{shown}: name it after its folder, beside it"));
     }
-    if extension == "md" && titles(text) != 1 {
+    // What a crate has in `docs` is no page, but a part of a doc comment.
+    let is_comment =
+        path.starts_with("crates") && path.iter().nth(2).is_some_and(|name| name == "docs");
+    if extension == "md" && !is_comment && titles(text) != 1 {
         problems.push(format!("{shown} has {} titles (# …) instead of one", titles(text)));
     }
     problems

@@ -13,25 +13,18 @@ struct Api;
 
 impl Backend for Api {
     async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
-        let request = Request::get("/api/events").query([("after", after.unwrap_or("0"))]);
-        Ok(EventPage::from_json(&request.send().await?.text().await?)?)
+        let url = format!("/api/events?{}", after.unwrap_or("0"));
+        Ok(Request::get(&url).send().await?.json().await?)
     }
 
     async fn push(&self, command: &Command) -> Result<PushOutcome, BackendError> {
-        let request = Request::post("/api/changes")
-            .query([("food", &command.stream)])
-            .header("idempotency-key", command.idempotency_key.as_deref().unwrap_or_default());
-        let response = request.body(&command.data)?.send().await?;
-        match response.status() {
-            204 => Ok(PushOutcome::Accepted),
-            400 | 409 | 413 | 422 => Ok(PushOutcome::Rejected(response.text().await?)),
-            status => Err(format!("status {status}").into()),
-        }
+        Ok(Request::post("/api/commands").json(command)?.send().await?.json().await?)
     }
 }
 
 pub(crate) fn main() -> Result<()> {
-    let pantry = Everview::follow_backend("pantry", Api).domain(pantry::domain()).start()?;
+    let follow = Everview::follow_backend("pantry", Api).keep("ada");
+    let pantry = follow.domain(pantry::domain()).start()?;
     mount_to_body(|| {
         provide_follower(pantry);
         view! { <Shelves /> <Past /> }

@@ -1,6 +1,7 @@
-//! The pantry in a page. Its log is in memory, or in a backend if the address ends with `?backend`.
+//! The pantry in a page. Its log is in memory, unless the address ends with `?stored` or `?backend`.
 
 mod backend;
+mod stored;
 
 use everview::leptos::{
     ForRows, provide_everview, use_connection, use_dispatch, use_rows, use_seek,
@@ -10,8 +11,10 @@ use leptos::prelude::*;
 use pantry::{Change, Stock};
 
 fn main() -> Result<()> {
-    if location().search().is_ok_and(|search| search == "?backend") {
-        return backend::main();
+    match location().search().as_deref() {
+        Ok("?stored") => return stored::main(),
+        Ok("?backend") => return backend::main(),
+        _ => {}
     }
     let mut pantry = Everview::in_memory();
     pantry.add_domain(pantry::domain())?;

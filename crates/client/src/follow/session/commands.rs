@@ -5,11 +5,11 @@ use everview_driver::now;
 use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase, check_key};
 use tokio::sync::oneshot;
 
-use super::{FollowerSession, random};
+use super::{FollowerSession, Source, random};
 use crate::follow::Delivery;
 use crate::follow::owner::login_fingerprint;
 use crate::follow::panic::catch_panic;
-use crate::follow::queue::CommandResult;
+use crate::follow::queue::{CommandResult, QueuedCommand};
 use crate::follow::store::CommandId;
 use crate::state::ClientState;
 use crate::{Error, Result};
@@ -41,12 +41,20 @@ impl FollowerSession {
             return Err(self.closed_error());
         }
         let (caller, receiver) = oneshot::channel();
-        self.queue.push(command.key(&key), random()?, caller);
-        self.driver.note_use();
+        let id = self.queue.push(command.key(&key), random()?, caller);
+        match &mut self.source {
+            Source::Remote(remote) => remote.driver.note_use(),
+            Source::Local(local) => local.queue_command(id),
+        }
         Ok(receiver)
     }
 
     pub(in crate::follow) fn withdraw(&mut self, key: &str) -> Result<bool> {
+        // The record of a local log's command may be on its way to the disk.
+        let is_drafted = |queued: &QueuedCommand| queued.is_submitted && queued.record.key() == key;
+        if matches!(self.source, Source::Local(_)) && self.queue.waiting.values().any(is_drafted) {
+            return Ok(false);
+        }
         let ids = self.queue.withdraw(key)?;
         for id in &ids {
             self.cancel(*id, Error::Withdrawn);
@@ -67,6 +75,7 @@ impl FollowerSession {
         }
         // Stored commands come first, and are known only with the user. Their predictions need all events.
         if self.error.is_some()
+            || self.is_opening
             || self.queue.has_store() && !(self.has_loaded && self.queue.is_loaded())
         {
             return Ok(());
@@ -104,7 +113,7 @@ impl FollowerSession {
     }
 
     fn sync_queue(&mut self, client: &Client) {
-        let token = self.queue.has_store().then(|| self.driver.user_token()).flatten();
+        let token = self.driver().filter(|_| self.queue.has_store()).and_then(|it| it.user_token());
         for (id, error) in self.queue.sync(client, token.as_deref().map(login_fingerprint)) {
             self.cancel(id, error);
         }
@@ -143,7 +152,7 @@ impl FollowerSession {
     }
 
     fn cancel(&mut self, id: CommandId, error: Error) {
-        self.cancelled.push(id.random);
+        self.cancelled.extend(self.driver().map(|_| id.random));
         self.finish(id, Err(error));
     }
 
@@ -156,6 +165,9 @@ impl FollowerSession {
 
     fn closed_error(&self) -> Error {
         let message = "the connection was closed before the server had answered";
-        self.panic().unwrap_or_else(|| ClientError::new("closed", message.into()).into())
+        let of_local_log = self.error.clone().filter(|_| matches!(self.source, Source::Local(_)));
+        self.panic()
+            .or(of_local_log)
+            .unwrap_or_else(|| ClientError::new("closed", message.into()).into())
     }
 }

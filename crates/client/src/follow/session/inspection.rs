@@ -3,7 +3,7 @@
 use everview_core::command::RejectionReason;
 use everview_core::{Command, Engine, Outcome, Position, Timestamp};
 use everview_driver::date;
-use everview_sync::client::{Client, Status};
+use everview_sync::client::Status;
 use everview_sync::devtools::{PageCommand, PageConnection, PageMessage, PageState, PageStatus};
 
 use super::FollowerSession;
@@ -18,7 +18,6 @@ const MAX_FAILURES: usize = 20;
 #[derive(Default)]
 pub(super) struct Inspection {
     log: LogSender,
-    reloads: u32,
     /// The status, and the time at which it began.
     status: Option<(Status, Timestamp)>,
     /// The commands whose callers were sent an error. It is stored only if nobody has read it.
@@ -34,14 +33,11 @@ impl Inspection {
 
     pub(super) fn note_step(
         &mut self,
-        client: &Client,
+        status: Status,
         finished: &[(QueuedCommand, CommandResult)],
     ) {
-        if std::mem::replace(&mut self.reloads, client.reloads()) != self.reloads {
-            self.log.note_rewind(Position::START);
-        }
-        if self.status.is_none_or(|(status, _)| status != client.status()) {
-            self.status = Some((client.status(), date()));
+        if self.status.is_none_or(|(known, _)| known != status) {
+            self.status = Some((status, date()));
         }
         for (queued, result) in finished.iter().filter(|(queued, _)| queued.caller.is_some()) {
             let reason = match result {
@@ -92,7 +88,7 @@ impl FollowerSession {
         state.confirmed = self.outbox.position().get();
         state.position = (engine.position() < engine.head()).then(|| engine.position().get());
         state.moves = Some(self.playhead.moves());
-        state.connection = Some(self.page_connection());
+        state.connection = self.driver().map(|_| self.page_connection());
         for pending in self.queue.pending() {
             let mut command = described(&pending.command, pending.time, None);
             let key = &pending.command.idempotency_key;

@@ -8,20 +8,27 @@
 //! A tab that has changed the database sets a new revision in `localStorage`, and the others then read it again.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
-use js_sys::{Math, Object};
-use wasm_bindgen::{JsCast as _, JsValue};
+use js_sys::{Array, Math, Object};
+use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::spawn_local;
 
-use super::indexed_db::{self, RecordChanges, Records};
+use crate::follow::indexed_db::{Database, ObjectStore, message};
 use crate::follow::store::WITHDRAWN;
 
+const DATABASE: &str = "everview-commands";
 const PREFIX: &str = "everview-commands/";
 const REMOVED_PREFIX: &str = "everview-commands-removed/";
 const REVISION: &str = "everview-commands-revision";
+
+/// Texts by their names.
+type Records = BTreeMap<String, String>;
+
+/// The new text of each name, or none to remove it.
+type RecordChanges = BTreeMap<String, Option<String>>;
 
 #[derive(Clone)]
 pub(crate) struct RecordStorage(Rc<SharedStorage>);
@@ -167,7 +174,7 @@ impl RecordStorage {
             let revision = self.revision();
             self.0.cache.borrow_mut().activity = DatabaseActivity::Running;
             let changes = self.0.cache.borrow().changes.clone();
-            let read = indexed_db::write_and_read(&changes).await;
+            let read = write_and_read(&changes).await;
             let is_outdated = revision != self.revision();
             let failure = read.map(|records| self.take(&changes, records, is_outdated)).err();
             let mut cache = self.0.cache.borrow_mut();
@@ -217,6 +224,21 @@ fn apply(records: &mut Records, name: &str, text: Option<&String>) {
     };
 }
 
-fn message(exception: JsValue) -> String {
-    exception.as_string().unwrap_or_else(|| exception.unchecked_into::<Object>().to_string().into())
+/// Makes some changes, waits until they are on disk, and returns all records. Its connection ends with it, so that
+/// none outlives the user's clearing of the site's data.
+async fn write_and_read(changes: &RecordChanges) -> Result<Records, JsValue> {
+    let make = |store: &ObjectStore| {
+        for (name, text) in changes {
+            text.as_ref()
+                .map_or_else(|| store.delete(name), |text| store.put(&text.into(), name))?;
+        }
+        Ok(vec![store.keys("")?, store.values("")?])
+    };
+    let lists =
+        Database::open(DATABASE, 1, true).await?.transact(!changes.is_empty(), &make).await?;
+    let [names, texts] = [0, 1].map(|at| Array::from(&lists[at]));
+    let record = |(name, text): (JsValue, JsValue)| {
+        Some((name.as_string()?, text.as_string().unwrap_or_default()))
+    };
+    Ok(names.iter().zip(texts.iter()).filter_map(record).collect())
 }

@@ -27,8 +27,7 @@ impl RecordStorage {
         file.write_all(text.as_bytes())?;
         file.as_file().sync_all()?;
         file.persist(self.0.join(name))?;
-        // Windows cannot open a folder.
-        if cfg!(unix) { fs::File::open(&self.0)?.sync_all() } else { Ok(()) }
+        sync_folder(&self.0)
     }
 
     pub(crate) fn remove(&self, name: &str) -> io::Result<()> {
@@ -51,7 +50,12 @@ impl RecordStorage {
     }
 }
 
-fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+/// Waits until the names of a folder are on disk. Windows cannot open a folder.
+pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
+    if cfg!(unix) { fs::File::open(folder)?.sync_all() } else { Ok(()) }
+}
+
+pub(crate) fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         result => result.map(Some),

@@ -13,6 +13,7 @@ impl Engine {
     /// Takes note of definitions that a server has accepted. A view that they use and do not declare is
     /// written in Rust there. Until it is registered here too, later calls of [`Engine::define`] leave out
     /// the views that depend on it. Any other unknown name stays an error.
+    #[doc(hidden)]
     pub fn expect_server_views(&mut self, definitions: &Definitions) {
         let read = definitions.views.iter().flat_map(|(_, view)| sources(view));
         let used = read.chain(definitions.indexes.iter().map(|index| index.view.clone()));
@@ -51,6 +52,7 @@ impl Engine {
 
     /// Returns the names of the [server's views](Engine::expect_server_views) that are missing here, and
     /// of the views that depend on them.
+    #[doc(hidden)]
     pub fn absent_views(&self) -> &[String] {
         &self.views.absent
     }

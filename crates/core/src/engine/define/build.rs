@@ -64,6 +64,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if a definition is invalid. Nothing is changed then.
+    #[doc(hidden)]
     pub fn begin_define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         self.rust_code.interpreter = Some(&INTERPRETER);
         let build = self.prepare(definitions, &self.rust_code.clone())?;
@@ -173,12 +174,14 @@ impl Engine {
     /// If no views are being built, nothing is left to do. Data that cannot be read back stops the
     /// build for good: see [`Engine::failure`]. A view that outgrows its budget ends it: see
     /// [`Engine::build_error`].
+    #[doc(hidden)]
     pub fn build(&mut self, events: usize) -> Progress {
         self.build_with(events, u64::MAX)
     }
 
     /// Builds like [`Engine::build`], but computes the new derived views in steps too, each about as
     /// long as folding this many events. It is done when [`Engine::building`] returns `None`.
+    #[doc(hidden)]
     pub fn build_step(&mut self, events: usize) -> Progress {
         self.build_with(events, (events.max(1) as u64).saturating_mul(EVENT_WORK))
     }
@@ -188,6 +191,7 @@ impl Engine {
     ///
     /// A build goes on if there is nothing to keep: if the engine has no views, or the same
     /// definitions. The view then fails alone.
+    #[doc(hidden)]
     pub const fn build_error(&self) -> Option<&DefineError> {
         self.build_error.as_ref()
     }
@@ -287,6 +291,7 @@ impl Engine {
     }
 
     /// Returns the progress of the views that are being built, if there are any.
+    #[doc(hidden)]
     pub fn building(&self) -> Option<Progress> {
         let total = self.timeline.folded.get();
         let own =
@@ -295,6 +300,7 @@ impl Engine {
     }
 
     /// Drops the views that are being built.
+    #[doc(hidden)]
     pub fn cancel_define(&mut self) {
         self.awaited = None;
         // Views that were in use before are kept for another undo.
@@ -306,6 +312,7 @@ impl Engine {
     /// it conflicts with views or upcasters that were registered since.
     ///
     /// The previous tables were kept, so only later events are folded.
+    #[doc(hidden)]
     pub fn undo_define(&mut self) -> bool {
         let Some(previous) = self.previous.take() else { return false };
         self.building = Some(previous);

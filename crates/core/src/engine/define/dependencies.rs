@@ -21,6 +21,7 @@ pub struct Dependencies<'a> {
 
 impl Engine {
     /// Returns the views with these names and all that they read. Unknown names are left out.
+    #[doc(hidden)]
     pub fn basis(&self, views: &[&str]) -> Dependencies<'_> {
         Dependencies { engine: self, is_in: self.views.dependencies_of(views) }
     }
@@ -85,6 +86,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the definitions are invalid. This cannot happen once they were accepted.
+    #[doc(hidden)]
     pub fn blank(&self) -> Result<Self, DefineError> {
         let mut engine = self.emptied()?;
         engine.views.settle();
@@ -93,6 +95,7 @@ impl Engine {
 
     /// Returns a copy of an engine without events, whose log goes on after a position at which a
     /// stream has a version. Returns none if the engine has events.
+    #[doc(hidden)]
     pub fn skipped_to(&self, position: Position, (stream, version): (&str, u64)) -> Option<Self> {
         let mut engine = (self.head() == Position::START).then(|| self.clone())?;
         let seen = DedupWindow::new(self.limits.duplicate_window);
@@ -138,6 +141,7 @@ impl Engine {
     }
 
     /// Returns true if it has views or upcasters beside those of its definitions.
+    #[doc(hidden)]
     pub fn has_code(&self) -> bool {
         !self.rust_code.projectors.is_empty()
             || !self.rust_code.upcasters.is_empty()

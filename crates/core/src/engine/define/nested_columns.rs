@@ -100,12 +100,14 @@ impl From<View<'_>> for Columns {
 
 impl Engine {
     /// Returns the [`View::nested_columns`] of a view, or none if there is no such view.
+    #[doc(hidden)]
     pub fn nested_columns(&self, view: &str) -> Vec<usize> {
         self.view(view).map_or_default(View::nested_columns)
     }
 
     /// Returns the nested columns in the result of [`Engine::aggregate`]. Invalid aggregates have
     /// none.
+    #[doc(hidden)]
     pub fn nested_aggregates(&self, view: &str, aggregates: &str) -> Vec<usize> {
         let bind = |view: View<'_>| {
             bind_aggregates(aggregates, view.state.shape(), &mut Dictionary::default()).ok()

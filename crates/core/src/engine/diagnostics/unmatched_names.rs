@@ -74,10 +74,11 @@ impl Engine {
     /// capitals or punctuation.
     ///
     /// ```
-    /// use everview_core::Engine;
+    /// use everview::engine::Engine;
     ///
     /// assert!(Engine::default().unmatched().is_empty(), "without events, nothing is missed");
     /// ```
+    #[doc(hidden)]
     pub fn unmatched(&self) -> Vec<Unmatched> {
         if self.log.types().all(|(_, count)| count == 0) {
             return Vec::new();
@@ -99,6 +100,7 @@ impl Engine {
     }
 
     /// Sets whether the engine gets only some events of a log, as from a slice or a filter.
+    #[doc(hidden)]
     pub const fn set_partial(&mut self, is_partial: bool) {
         self.rust_code.is_partial = is_partial;
     }

@@ -165,6 +165,7 @@ impl Engine {
     /// let engine = Engine::new(Limits::default());
     /// assert!(engine.set_aside(Position::START, 100).is_empty());
     /// ```
+    #[doc(hidden)]
     pub fn set_aside(&self, after: Position, max_count: usize) -> Vec<Position> {
         let mut all = Vec::new();
         for view in &self.views.all {

@@ -51,6 +51,7 @@ pub struct Breakage {
 
 impl Engine {
     /// Begins a trial with the names of the critical views. Returns none unless the playhead is at the head.
+    #[doc(hidden)]
     pub fn trial(&mut self, critical: &[&str]) -> Option<Trial<'_>> {
         if !self.follows() || self.failure().is_some() {
             return None;
@@ -64,6 +65,7 @@ impl Engine {
     }
 
     /// Returns false if no event of this type can fail in a [`Trial`] with these critical views.
+    #[doc(hidden)]
     pub fn may_refuse(&self, event_type: &str, critical: &[&str]) -> bool {
         self.views.reads(event_type)
             || self.basis(&self.views.with_unique(critical)).reads(event_type)

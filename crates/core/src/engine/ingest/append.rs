@@ -23,6 +23,7 @@ impl Engine {
     ///
     /// Returns an error if the log does not accept an event, or has a different one with its source
     /// and id. Nothing is changed then.
+    #[doc(hidden)]
     pub fn append_missing(
         &mut self,
         epoch: Epoch,

@@ -23,6 +23,7 @@ const LOG_ATTRIBUTES: [&str; 3] = ["sequence", "epoch", "datacontenttype"];
 
 impl Engine {
     /// Reads a chunk of an input. If the playhead is at the head, it follows.
+    #[doc(hidden)]
     pub fn read(&mut self, reader: &mut Reader, chunk: &[u8]) {
         let follows = self.follows();
         self.receive(reader, chunk);
@@ -45,11 +46,13 @@ impl Engine {
     /// engine.seek(engine.head());
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(hidden)]
     pub fn receive(&mut self, reader: &mut Reader, chunk: &[u8]) {
         self.receive_in(self.log.epoch(), reader, chunk);
     }
 
     /// Reads a chunk like [`Engine::receive`], for events that another log accepted in this epoch.
+    #[doc(hidden)]
     pub fn receive_in(&mut self, epoch: Epoch, reader: &mut Reader, chunk: &[u8]) {
         reader.prepare(chunk, false);
         let intake = RecordSink { epoch, ..self.intake_of(reader) };
@@ -74,6 +77,7 @@ impl Engine {
     }
 
     /// Ends an input. The rest of its bytes is its last record, or is refused.
+    #[doc(hidden)]
     pub fn finish(&mut self, reader: &mut Reader) {
         let follows = self.follows();
         reader.prepare(&[], true);

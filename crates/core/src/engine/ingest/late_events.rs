@@ -105,7 +105,8 @@ impl Engine {
     /// order.
     ///
     /// ```
-    /// use everview_core::{Engine, Epoch, NewEvent, Position};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::{NewEvent, Position};
     ///
     /// let event = |id: &str| NewEvent {
     ///     id: id.into(),
@@ -133,6 +134,7 @@ impl Engine {
     ///
     /// Returns an error if the log does not hold the position, if the epoch does not fit there, or
     /// if the log does not accept one of the events. Nothing is changed then.
+    #[doc(hidden)]
     pub fn insert(
         &mut self,
         after: Position,
@@ -158,7 +160,8 @@ impl Engine {
     /// gets the epoch of the event that it precedes. Everything else is as with [`Engine::insert`].
     ///
     /// ```
-    /// use everview_core::{Engine, Epoch, NewEvent, Position};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::{NewEvent, Position};
     ///
     /// let event = |id: u32| NewEvent {
     ///     id: format!("{id}"),
@@ -187,6 +190,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::insert`].
+    #[doc(hidden)]
     pub fn merge(&mut self, late: &[(Position, NewEvent)]) -> Result<Inserted, InsertError> {
         let mut placed = Vec::with_capacity(late.len());
         for (number, (after, event)) in (1..).zip(late) {
@@ -205,6 +209,7 @@ impl Engine {
     ///
     /// Returns an error if the log does not hold the position, or if the sequence numbers of a
     /// source would go back. Nothing is changed then.
+    #[doc(hidden)]
     pub fn insert_read(
         &mut self,
         after: Position,

@@ -14,7 +14,8 @@ impl Engine {
     /// ended. Chunks that begin after a multiple of 4,096 events fit together best.
     ///
     /// ```
-    /// use everview_core::{Engine, Epoch, NewEvent, Position};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::{NewEvent, Position};
     ///
     /// let mut engine = Engine::default();
     /// # let event = NewEvent {
@@ -59,6 +60,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::read_stored`].
+    #[doc(hidden)]
     pub fn take_stored(&mut self, bytes: Cow<'_, [u8]>) -> Result<(), StoredError> {
         let follows = self.follows();
         let taken = self.log.read_stored(&bytes, self.limits.input_bytes)?;

@@ -26,6 +26,7 @@ impl Engine {
     ///
     /// Returns false and forgets nothing if the engine has a storage, or some views have not folded
     /// these events.
+    #[doc(hidden)]
     pub fn forget_up_to(&mut self, position: Position) -> bool {
         let building = self.building.as_ref().map(|build| build.timeline.position);
         let reached = self.timeline.position.min(building.unwrap_or(self.timeline.position));
@@ -59,17 +60,20 @@ impl Engine {
     }
 
     /// Exempts the streams whose names have this prefix from eviction.
+    #[doc(hidden)]
     pub fn keep_streams(&mut self, beginning: &str) {
         self.rust_code.kept_streams = Some(beginning.into());
     }
 
     /// Passes to a [window](crate::Log::is_window) the versions that the events after a position
     /// give their streams, up to the last event. Call it before they are folded.
+    #[doc(hidden)]
     pub fn set_versions(&mut self, after: Position, versions: impl Iterator<Item = u64>) {
         self.log.set_versions(after, versions);
     }
 
     /// Returns the bytes of the events in memory, of their streams, and of their undo history.
+    #[doc(hidden)]
     pub fn window_bytes(&self) -> u64 {
         let histories = self.all_views().map(|view| view.table.history.blocks_memory());
         (self.log.window_memory() + histories.sum::<usize>()) as u64
@@ -77,6 +81,7 @@ impl Engine {
 
     /// Returns the bytes that stay when all events are forgotten, roughly. It leaves out
     /// [`Engine::constants_bytes`], so that no reader makes the views seem larger.
+    #[doc(hidden)]
     pub fn views_bytes(&self) -> u64 {
         let shared = self.views.dictionary.memory() + self.log.sources_memory();
         let of_views = self.all_views().map(ViewState::kept_bytes).sum::<u64>();
@@ -86,11 +91,13 @@ impl Engine {
     /// Returns the bytes that the constants of subscriptions and lists have added to the texts of the
     /// views, roughly. They stay after these have ended, until the engine is made anew from a table
     /// dump.
+    #[doc(hidden)]
     pub const fn constants_bytes(&self) -> u64 {
         self.views.dictionary.constants_bytes as u64
     }
 
     /// Returns the bytes of the present rows of the table views, with their texts. It reads them all.
+    #[doc(hidden)]
     pub fn rows_bytes(&self) -> u64 {
         self.views.rows_bytes().iter().sum()
     }
@@ -98,6 +105,7 @@ impl Engine {
     /// Sets the bytes that all views together may take. No view gets a higher
     /// [budget](Engine::set_view_budget) than that. The host watches [`Engine::views_bytes`], and
     /// calls [`Engine::fail_largest`].
+    #[doc(hidden)]
     pub fn set_memory_budget(&mut self, bytes: u64) {
         let beside = [&mut self.building, &mut self.previous].into_iter().flatten();
         for views in beside.map(|build| &mut build.views).chain([&mut self.views]) {
@@ -106,12 +114,14 @@ impl Engine {
     }
 
     /// Returns the bytes that all views together may take, if they are limited.
+    #[doc(hidden)]
     pub const fn memory_budget(&self) -> Option<u64> {
         self.views.budget.together
     }
 
     /// Makes the view with the most memory fail. New views that are being built fail first.
     /// `host_bytes` adds the bytes that the host holds for each view, by its name.
+    #[doc(hidden)]
     pub fn fail_largest(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
         let reason = OverBudget::Together { bytes: self.memory_budget().unwrap_or(u64::MAX) };
         let fail = |views: &mut ViewSet| {

@@ -31,6 +31,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if a definition is invalid. Nothing is changed then.
+    #[doc(hidden)]
     pub fn begin_define_or_await(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         match self.begin_define(definitions) {
             Err(DefineError { problem: DefineProblem::HistoryMissing { .. }, .. })
@@ -48,16 +49,19 @@ impl Engine {
 
     /// Returns the definitions that the host has to build in another engine. They count as
     /// [`Engine::building`].
+    #[doc(hidden)]
     pub fn awaited(&self) -> Option<&Definitions> {
         self.awaited.as_ref().map(|awaited| &awaited.definitions)
     }
 
     /// Returns the definitions that are being built or awaited.
+    #[doc(hidden)]
     pub fn coming(&self) -> Option<&Definitions> {
         self.building.as_ref().map(|build| &build.definitions).or_else(|| self.awaited())
     }
 
     /// Records how many events the host has folded for the awaited definitions, or why it gave up.
+    #[doc(hidden)]
     pub fn note_awaited(&mut self, outcome: Result<u64, DefineError>) {
         match (outcome, &mut self.awaited) {
             (Ok(done), Some(awaited)) => awaited.done = done,
@@ -72,6 +76,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the definitions are invalid.
+    #[doc(hidden)]
     pub fn blank_tables(&self, definitions: &Definitions) -> Result<Self, DefineError> {
         let mut engine = self.emptied_for(definitions.tables())?;
         engine.views.settle();
@@ -84,6 +89,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the definitions are invalid, or have other table views.
+    #[doc(hidden)]
     pub fn begin_derive(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         // A failed table would be folded again.
         let failures: Vec<_> = self.views.all.iter_mut().map(|view| view.failure.take()).collect();
@@ -100,6 +106,7 @@ impl Engine {
     }
 
     /// Makes the views fail that have failed in another engine, also those that are being built.
+    #[doc(hidden)]
     pub fn fail_like(&mut self, other: &Self) {
         let building = self.building.iter_mut().map(|build| &mut build.views);
         for views in building.chain([&mut self.views]) {
@@ -112,12 +119,14 @@ impl Engine {
     }
 
     /// Returns the error with which a failed view refuses new definitions, if one has failed.
+    #[doc(hidden)]
     pub fn failed_definition(&self) -> Option<DefineError> {
         self.views.error()
     }
 
     /// Goes on as another engine, like [`Engine::go_on_as`], and returns the present one. The
     /// budgets stay, and the storage does not. Other definitions that are under way begin again.
+    #[doc(hidden)]
     pub fn hand_over(&mut self, mut next: Self) -> Self {
         let coming = self.coming().cloned();
         self.building = None;

@@ -169,6 +169,7 @@ impl ComparedView {
 impl Engine {
     /// Returns true if an engine that began as this one's [blank](Engine::blank) still has the same
     /// views and upcasters.
+    #[doc(hidden)]
     pub fn folds_like(&self, blank: &Self) -> bool {
         self.definitions == blank.definitions
             && self.rust_code.projectors.len() == blank.rust_code.projectors.len()
@@ -177,6 +178,7 @@ impl Engine {
 
     /// Computes the digests, and the orders and indexes that another engine's readers have needed.
     /// The first reader would wait for them otherwise. A further call takes time for the changes.
+    #[doc(hidden)]
     pub fn warm_up_like(&mut self, other: &Self) {
         if self.indexes != other.indexes {
             self.indexes.clone_from(&other.indexes);
@@ -199,6 +201,7 @@ impl Engine {
 
     /// Goes on as another engine like [`Engine::hand_over`], without reading the views that a
     /// [`SwapDiff`] has compared.
+    #[doc(hidden)]
     pub fn change_over(&mut self, next: Self, mut swap_diff: SwapDiff) -> Self {
         swap_diff.step(self, &next, 0);
         self.subscriptions.carry_over(&mut self.views, &swap_diff);

@@ -14,6 +14,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::find`].
+    #[doc(hidden)]
     pub fn resolve_cursor<'a>(
         &mut self,
         selection: &'a Selection,

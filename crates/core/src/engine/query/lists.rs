@@ -120,6 +120,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the selection is invalid, or begins after a cursor.
+    #[doc(hidden)]
     pub fn open_list(&mut self, selection: &Selection) -> Result<LiveList, ReadError> {
         if selection.read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
@@ -148,6 +149,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if the list belongs to another engine, or while its selection does not fit the views.
+    #[doc(hidden)]
     pub fn poll_list(&mut self, list: &LiveList) -> Result<Option<ListUpdate>, ReadError> {
         let position = self.position();
         let summary = self.summarise(list)?;
@@ -176,6 +178,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::poll_list`].
+    #[doc(hidden)]
     pub fn read_list(&mut self, list: &LiveList, part: Range<usize>) -> Result<Found, ReadError> {
         let ListSummary { stale, doubt, .. } = self.summarise(list)?;
         let mut as_of = self.as_of(None);
@@ -223,6 +226,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::poll_list`].
+    #[doc(hidden)]
     pub fn advance_list(&mut self, list: &LiveList, max_rows: usize) -> Result<bool, ReadError> {
         self.subscriptions.lists.get(list)?.advance(&mut self.views, &self.log, max_rows.max(1))
     }
@@ -234,6 +238,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::poll_list`], and an error if there is no such row or column.
+    #[doc(hidden)]
     pub fn list_contributions(
         &mut self,
         list: &LiveList,

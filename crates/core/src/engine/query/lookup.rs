@@ -26,6 +26,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the reason if no decision may rest on the result.
+    #[doc(hidden)]
     pub fn row_with(&self, name: &str, key: &[Value]) -> Result<Option<FoundRow>, LookupError> {
         let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
         self.check_dependencies(name)?;
@@ -53,6 +54,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the reason if no decision may rest on them.
+    #[doc(hidden)]
     pub fn rows_in(&mut self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         let range = &self.typed(range)?;
         let view = self.views.number(range.view())?;

@@ -17,7 +17,7 @@ pub(crate) const MAX_ROWS: usize = 1_000;
 /// One of the columns must be the first of the view's key, or of one of its indexes.
 ///
 /// ```
-/// use everview_core::command::RowRange;
+/// use everview::command::RowRange;
 ///
 /// let overlapping = RowRange::new("bookings").eq("room", "attic").lt("starts", 12).gt("ends", 9).limit(1);
 /// assert_eq!(overlapping.view(), "bookings");

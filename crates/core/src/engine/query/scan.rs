@@ -61,6 +61,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
+    #[doc(hidden)]
     pub fn begin_scan(&mut self, read: &Read, max_rows: usize) -> Result<Option<Scan>, ReadError> {
         self.begin_find(&read.clone().into(), max_rows)
     }
@@ -70,6 +71,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::find`].
+    #[doc(hidden)]
     pub fn begin_find(
         &mut self,
         selection: &Selection,
@@ -121,6 +123,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::query`].
+    #[doc(hidden)]
     pub fn scan(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
         Ok(match self.find_step(scan, rows)? {
             ScanStep::Found(found) => ScanStep::Done(Box::new((*found).into())),
@@ -133,6 +136,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns the errors of [`Engine::find`].
+    #[doc(hidden)]
     pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
         let Scan { selection, as_of, left_out, stale, doubt, identity, progress } = scan;
         if !Rc::ptr_eq(identity, &self.views.identity) {

@@ -66,10 +66,12 @@ impl Engine {
     /// counts the stale rows of its view instead.
     ///
     /// ```
-    /// use everview_core::{Engine, Selection};
+    /// use everview::engine::Engine;
+    /// use everview::Selection;
     ///
     /// assert_eq!(Engine::default().count_stale(&Selection::new("revenue")), 0);
     /// ```
+    #[doc(hidden)]
     pub fn count_stale(&self, selection: &Selection) -> usize {
         let counted = self.has_stale_tables().then(|| self.counted_rows(selection));
         let Some(counted) = counted.flatten() else { return 0 };

@@ -27,7 +27,8 @@ const MAX_DIGESTS: u64 = 1 << 12;
 /// A session to hand on: definitions, positions, forks, and maybe the events themselves.
 ///
 /// ```
-/// use everview_core::{Capsule, Engine, Position};
+/// use everview::engine::{Capsule, Engine};
+/// use everview::Position;
 ///
 /// let mut engine = Engine::default();
 /// let capsule = Capsule {

@@ -84,6 +84,7 @@ pub struct TableDumpReader {
 
 impl Engine {
     /// Begins a dump of the table views. Returns none unless the playhead is at the head.
+    #[doc(hidden)]
     pub fn image(&self) -> Option<TableDumpWriter> {
         let mut streams = self.rust_code.kept_streams(&self.log).map(|(_, stream)| stream);
         self.can_dump().then(|| self.begin_dump(&self.log.image(), &mut streams))

@@ -64,6 +64,7 @@ impl Engine {
     /// ```
     ///
     /// It also returns true if spilled data cannot be read back, see [`Engine::failure`].
+    #[doc(hidden)]
     pub fn build_past(&mut self, events: usize) -> bool {
         if let Some(build) = self.views.deferred.as_ref().map(|deferred| deferred.build)
             && 0 < events

@@ -48,10 +48,9 @@ impl Engine {
     /// the view.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, Value,
-    ///     ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::values::Value;
+    /// use everview::{NewEvent, Position};
     ///
     /// let add = Clause { add: vec![("total".into(), "data.cents".into())], ..Clause::default() };
     /// let mut engine = Engine::default();

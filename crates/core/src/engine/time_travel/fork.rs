@@ -125,10 +125,9 @@ impl Engine {
     /// event is appended to the fork.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Edit, Engine, Epoch, NewEvent, Position, TableDefinition, Value,
-    ///     ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Edit, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::values::Value;
+    /// use everview::{NewEvent, Position};
     ///
     /// let set = Clause { set: vec![("total".into(), "data.cents".into())], ..Clause::default() };
     /// let mut engine = Engine::default();

@@ -45,9 +45,8 @@ impl Engine {
     /// event by event, together with what it reads, until enough changes are found.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::{NewEvent, Position};
     ///
     /// let set = Clause { set: vec![("total".into(), "data.cents".into())], ..Clause::default() };
     /// let mut engine = Engine::default();

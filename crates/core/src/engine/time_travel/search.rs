@@ -26,9 +26,8 @@ impl Engine {
     /// held there last. The playhead stays where it is.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::{NewEvent, Position};
     ///
     /// let set = Clause { set: vec![("level".into(), "data.level".into())], ..Clause::default() };
     /// let mut engine = Engine::default();
@@ -84,9 +83,8 @@ impl Engine {
     /// breakpoint stops there.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::{NewEvent, Position};
     ///
     /// let set = Clause { set: vec![("level".into(), "data.level".into())], ..Clause::default() };
     /// let mut engine = Engine::default();
@@ -211,7 +209,8 @@ impl Engine {
     /// forwards with the event after it, backwards with the one before.
     ///
     /// ```
-    /// use everview_core::{Engine, Epoch, NewEvent, Position};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::{NewEvent, Position};
     ///
     /// let mut engine = Engine::default();
     /// for (id, total) in [("1", 50), ("2", 150), ("3", 70)] {

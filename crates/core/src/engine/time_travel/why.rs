@@ -113,9 +113,8 @@ impl Engine {
     /// number of the others.
     ///
     /// ```
-    /// use everview_core::{
-    ///     Clause, Definitions, Engine, Epoch, NewEvent, TableDefinition, ViewDefinition,
-    /// };
+    /// use everview::engine::{Clause, Definitions, Engine, Epoch, TableDefinition, ViewDefinition};
+    /// use everview::NewEvent;
     ///
     /// let set = Clause { set: vec![("total".into(), "data.cents".into())], ..Clause::default() };
     /// let sum = "SELECT COUNT(*) AS orders, SUM(total) AS total FROM orders";
@@ -210,6 +209,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns an error if there is no such view, or if spilled data cannot be read back.
+    #[doc(hidden)]
     pub fn clauses_at(
         &mut self,
         view: &str,

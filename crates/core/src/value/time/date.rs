@@ -9,7 +9,7 @@ use super::{CivilTime, MICROS_PER_DAY, Timestamp};
 /// A day of the calendar, written like `2026-01-31`.
 ///
 /// ```
-/// use everview_core::Date;
+/// use everview::values::Date;
 ///
 /// let lent: Date = "2028-02-20".parse()?;
 /// assert_eq!(lent.plus_days(14).to_string(), "2028-03-05");

@@ -9,6 +9,10 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use hyper::server::conn::http1;
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpListener;
 
 use crate::http::Problem;
 use crate::http::middleware::gzip;
@@ -44,9 +48,36 @@ static CONNECTED_INDEX: LazyLock<Bytes> = LazyLock::new(|| {
 
 /// Returns a file of the dashboard. All paths without a route come here.
 pub(crate) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Response {
+    respond(&method, &address, &headers, Some(&CONNECTED_INDEX))
+}
+
+/// Serves the dashboard without a node, until the process ends.
+///
+/// # Errors
+///
+/// Returns the error of the socket.
+#[doc(hidden)]
+pub async fn serve_dashboard(listener: TcpListener) -> std::io::Result<()> {
+    let read = async |method: Method, address: Uri, headers: HeaderMap| {
+        respond(&method, &address, &headers, None)
+    };
+    let service = TowerToHyperService::new(axum::Router::new().fallback(read));
+    loop {
+        let (socket, _) = listener.accept().await?;
+        tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(socket), service.clone()));
+    }
+}
+
+/// `index` replaces the start page.
+fn respond(
+    method: &Method,
+    address: &Uri,
+    headers: &HeaderMap,
+    index: Option<&LazyLock<Bytes>>,
+) -> Response {
     let name = address.path().trim_start_matches('/');
     let name = if name.is_empty() { INDEX } else { name };
-    let is_read = matches!(method, Method::GET | Method::HEAD);
+    let is_read = matches!(*method, Method::GET | Method::HEAD);
     let Some(file) = find(&format!("{name}.gz")).filter(|_| is_read) else {
         if name == INDEX && is_read {
             // A success, because clients see by the response of this URL that there is a node.
@@ -54,7 +85,7 @@ pub(crate) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
         }
         return Problem::not_found("there is nothing at this address").into_response();
     };
-    let file = if name == INDEX { CONNECTED_INDEX.clone() } else { file };
+    let file = index.filter(|_| name == INDEX).map_or(file, |index| Bytes::clone(index));
     let caching =
         if is_named_by_content(name) { "public, max-age=31536000, immutable" } else { "no-cache" };
     let about = [
@@ -65,12 +96,12 @@ pub(crate) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
         (header::VARY, "accept-encoding"),
     ];
     // Browsers accept Brotli only over HTTPS and on loopback, so each file has a form in gzip too.
-    if gzip::accepts(&headers, "br")
+    if gzip::accepts(headers, "br")
         && let Some(smaller) = find(&format!("{name}.br"))
     {
         return (about, [(header::CONTENT_ENCODING, "br")], smaller).into_response();
     }
-    if gzip::accepts(&headers, "gzip") {
+    if gzip::accepts(headers, "gzip") {
         return (about, [(header::CONTENT_ENCODING, "gzip")], file).into_response();
     }
     (about, unpacked(&file)).into_response()

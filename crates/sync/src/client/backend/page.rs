@@ -16,8 +16,7 @@ const EXCERPT_CHARS: usize = 120;
 /// Consecutive events of a backend, the oldest first.
 ///
 /// ```
-/// use everview_sync::client::EventPage;
-///
+/// # use everview_sync::client::EventPage;
 /// let page = EventPage::from_json(r#"{
 ///     "events": [{ "id": "e-1", "cursor": "1", "type": "Paid", "subject": "order-7", "data": {} }],
 ///     "hasMore": false
@@ -109,9 +108,11 @@ pub(super) enum PageProblem {
     NoRows { found: String },
     #[error("expected a new `cursor` with `hasMore`, from which the other rows can be listed")]
     CutShort,
-    #[error("expected a table view of this name in `views`, found none")]
+    #[error("expected a view of this name that takes rows, found none")]
     NoView,
-    #[error("expected a view of `table(…)`, since any other also gets the events of `pull`")]
+    #[error(
+        "expected a view of `table(…)` or `TableView::of_rows`, since any other also gets the events of `pull`"
+    )]
     TwoSources,
     #[error("expected the key `{fields}` in each {place}, found `{found}`")]
     NoKey { fields: String, place: &'static str, found: String },
@@ -159,6 +160,18 @@ impl EventPage {
             has_bigints: false,
             unfound: Vec::new(),
         }
+    }
+
+    /// Creates the result of a pull whose cursor is too old. The follower then calls `start` again.
+    pub fn expired() -> Self {
+        Self { is_expired: true, ..Self::new(Vec::new(), false) }
+    }
+
+    /// Gives the page a cursor of its own, which the next `pull` gets in place of those of its events.
+    pub fn cursor(self, cursor: &str) -> Self {
+        let mut quoted = String::new();
+        quote(cursor, &mut quoted);
+        Self { cursor: Some(quoted), ..self }
     }
 
     /// Sets the generation. When it changes, a follower loads all events anew.

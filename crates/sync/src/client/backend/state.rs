@@ -27,6 +27,14 @@ const MAX_SUPERSEDED: usize = 20_000;
 /// The number of the latest events that stay as they are then.
 const KEPT_EVENTS: u64 = 10_000;
 
+/// The reason why a view has not taken its rows of a state.
+#[derive(Debug)]
+pub(super) enum Unfit {
+    TakesNoRows,
+    /// No row has this column.
+    LacksColumn(String),
+}
+
 /// A problem with the call that has caused it.
 type CallProblem = Box<(String, PageProblem)>;
 
@@ -35,11 +43,6 @@ fn declared<'e>(engine: &'e Engine, view: &str) -> Option<&'e TableDefinition> {
         ViewDefinition::Table(table) => Some(table),
         ViewDefinition::Query(_) => None,
     }
-}
-
-/// Returns true for a view that reads no events, and so can only have a backend's rows.
-fn has_only_rows(engine: &Engine, view: &str) -> bool {
-    declared(engine, view).is_some_and(|table| table.on.is_empty())
 }
 
 /// Returns a column that no row has. A row may leave out a value that is null, but a whole state should not.
@@ -74,7 +77,7 @@ impl Client {
             }
         }
         // The log has whole rows, of which such a view may show any columns.
-        if !has_only_rows(engine, view.name()) {
+        if !engine.has_only_rows(view.name()) {
             parts.extend(view.columns().iter().map(String::as_str));
         }
         let code = self.backend.shape.functions.iter().find(|(name, _)| name == view.name());
@@ -106,8 +109,13 @@ impl Client {
             .and_then(|it| it.get("rows"));
         for (view, list) in rows.iter().flat_map(|rows| rows.members()) {
             // The backend may serve other releases of the page too.
-            if shape.tables.iter().any(|table| *table == view) || engine.key_fields(&view).is_none()
-            {
+            if shape.tables.iter().any(|table| *table == view) {
+                continue;
+            }
+            if engine.key_fields(&view).is_none() {
+                if engine.view(&view).is_some_and(|it| !it.is_derived()) {
+                    self.backend.unfit_view = Some((view.into(), Unfit::TakesNoRows));
+                }
                 continue;
             }
             let of_view = |problem| Box::new((["start.rows.", &view].concat(), problem));
@@ -115,10 +123,10 @@ impl Client {
                 return Err(of_view(unexpected("a list of rows", list)));
             }
             let pages = [(list, Json::NULL)];
-            if !has_only_rows(engine, &view)
+            if !engine.has_only_rows(&view)
                 && let Some(column) = lacking_column(engine, &view, &pages)
             {
-                self.backend.lacking_column = Some((view.into(), column));
+                self.backend.unfit_view = Some((view.into(), Unfit::LacksColumn(column)));
                 continue;
             }
             index.compare(engine, &view, &pages, true, &mut events).map_err(of_view)?;
@@ -126,7 +134,7 @@ impl Client {
         }
         for list in core::mem::take(&mut catch_up.lists) {
             let of_table = |problem| Box::new((["tables.", &list.view].concat(), problem));
-            if !shape.lacks_pull && !has_only_rows(engine, &list.view) {
+            if !shape.lacks_pull && !engine.has_only_rows(&list.view) {
                 return Err(of_table(PageProblem::TwoSources));
             }
             let pages = list.row_pages().map_err(of_table)?;
@@ -185,7 +193,7 @@ impl Client {
             let is_missing = match start.and_then(|it| it.get("views")?.get(view.name())?.as_str())
             {
                 Some(known) => known != digest,
-                None => !has_others || has_only_rows(engine, view.name()),
+                None => !has_others || engine.has_only_rows(view.name()),
             };
             missing.extend(is_missing.then(|| (String::from(view.name()), digest)));
         }
@@ -209,8 +217,13 @@ impl Client {
         let backend = &self.backend;
         let (view, _) = backend.missing.first().filter(|_| !backend.must_begin_anew)?;
         let name = self.name_of(0);
-        Some(match &backend.lacking_column {
-            Some((lacking, column)) if lacking == view => {
+        Some(match &backend.unfit_view {
+            Some((unfit, Unfit::TakesNoRows)) if unfit == view => {
+                format!(
+                    "the view `{view}` takes no rows from `start`: make it a `TableView`, and call `with_rows`"
+                )
+            }
+            Some((unfit, Unfit::LacksColumn(column))) if unfit == view => {
                 format!(
                     "`start` of `{name}` has no `{column}` in any row of the view `{view}`: return each column, if only as null"
                 )

@@ -26,6 +26,7 @@ pub trait StreamReader: fmt::Debug {
 impl Engine {
     /// Lets a [window](crate::Log::is_window) find the rows that a quarantined event without a key
     /// may mean. Without the events of its stream, all rows of the view are stale.
+    #[doc(hidden)]
     pub fn set_stream_reader(&mut self, reader: impl StreamReader + 'static) {
         self.rust_code.streams = Some(Rc::new(reader));
     }

@@ -50,12 +50,14 @@ impl Engine {
     /// [`Engine::warnings`] has those of the views.
     ///
     /// ```
-    /// use everview_core::{Engine, Selection};
+    /// use everview::engine::Engine;
+    /// use everview::Selection;
     ///
     /// let selection = Selection::select("SELECT json_array(9) < json_array(10)");
     /// let advice = Engine::default().spelling_advice(&selection);
     /// assert!(advice[0].starts_with("`<` and ORDER BY order JSON as text"));
     /// ```
+    #[doc(hidden)]
     pub fn spelling_advice(&self, selection: &Selection) -> Vec<&'static str> {
         let filtering = selection.subquery_select();
         let sql = selection.select.as_deref().or(filtering.as_deref()).unwrap_or_default();
