@@ -166,7 +166,7 @@ fn a_follower_opens_offline_and_then_downloads_only_what_is_new() {
     wait(first.dispatch(book("A1", "ann"))).unwrap();
     api.with(|_, switches| switches.is_full = true);
     drop(first.dispatch(book("A2", "ann")));
-    stored_guests(&api, "ann", &folder, &[["ann"; 2].as_slice(), &["x"; 5_000]].concat());
+    stored_guests(&api, "ann", &folder, &[vec!["ann"; 2], vec!["x"; 5_000]].concat());
     drop(first);
 
     let bob = api.follower("bob", &folder);
