@@ -56,6 +56,8 @@ use everview_cluster::{History, Lineage, Role};
 use everview_core::json::quote;
 use everview_core::{Digest, Epoch, Position};
 
+use crate::event_line::write_line;
+
 pub use application::{
     CommandOutcome, CommandsReport, RecentCommand, UserRows, UserView, ViewAsRequest,
 };
@@ -194,16 +196,6 @@ pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut S
 
 fn write_data(json: &str, out: &mut String) {
     write_line(json, out);
-    out.push('\n');
-}
-
-/// Appends JSON as one line.
-pub(crate) fn write_line(json: &str, out: &mut String) {
-    if memchr::memchr2(b'\n', b'\r', json.as_bytes()).is_some() {
-        out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
-    } else {
-        out.push_str(json);
-    }
     out.push('\n');
 }
 

@@ -113,7 +113,7 @@ impl ViewAgreement {
         let is_compared =
             self.outdated.as_ref().is_some_and(|(known, _)| known == engine.definitions());
         let theirs = self.theirs.as_ref().filter(|_| !is_compared)?;
-        definitions::enums::with_order_of(engine, theirs).as_ref().map(definitions::to_toml)
+        definitions::enums::order::with_order_of(engine, theirs).as_ref().map(definitions::to_toml)
     }
 
     fn find_outdated(&mut self, engine: &Engine) {

@@ -22,7 +22,8 @@ use super::url::decoded;
 use super::{
     AnswerHead, CachedTables, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status,
 };
-use crate::wire::{USER_HEADER, write_line};
+use crate::event_line::write_line;
+use crate::wire::USER_HEADER;
 
 /// The longest time for which the stored events of a user wait until a node names the user of the
 /// token, in milliseconds. Without a network, the request fails sooner.

@@ -3,12 +3,14 @@
 //! The order is part of the definitions, since every node, client and replay must sort alike without
 //! the database. A node writes it into the text, and leaves the author's comments and layout as they are.
 
+#[cfg(feature = "client")]
+pub(crate) mod order;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use everview_core::json::quote;
-use everview_core::{Definitions, Engine, TableDefinition, ViewDefinition};
 
 use super::sources::{self, SourceTable};
 use super::tree;
@@ -106,37 +108,11 @@ fn quoted(text: &str) -> String {
     out
 }
 
-/// Returns the definitions of an engine with the order that a node has given the enums of their tables, unless
-/// they have it already.
-pub(crate) fn with_order_of(engine: &Engine, theirs: &Definitions) -> Option<Definitions> {
-    let mut ordered = None;
-    for (index, (name, own)) in engine.definitions().views.iter().enumerate() {
-        if let (ViewDefinition::Table(own), Some(ViewDefinition::Table(other))) =
-            (own, theirs.view(name))
-            && own != other
-            && sources::is_table_view(engine, name)
-            && unordered(own) == unordered(other)
-        {
-            let definitions = ordered.get_or_insert_with(|| engine.definitions().clone());
-            definitions.views[index].1 = ViewDefinition::Table(other.clone());
-        }
-    }
-    ordered
-}
-
-fn unordered(table: &TableDefinition) -> TableDefinition {
-    let mut table = table.clone();
-    let written = table.on.iter_mut().flat_map(|(_, clause)| &mut clause.set).map(|(_, it)| it);
-    for value in table.key.iter_mut().chain(written) {
-        if let Some((column, _)) = value.strip_prefix("enum(").and_then(|it| it.split_once(", '")) {
-            *value = column.into();
-        }
-    }
-    table
-}
-
 #[cfg(test)]
 mod tests {
+    use everview_core::Engine;
+
+    use super::order::with_order_of;
     use super::*;
     use crate::definitions::parse;
 

@@ -61,7 +61,7 @@ impl RowEvent {
         );
         quote(&self.event_type, &mut json);
         json.extend([",\"data\":", &self.data, "}"]);
-        crate::wire::write_line(&json, lines);
+        crate::event_line::write_line(&json, lines);
     }
 }
 

@@ -19,7 +19,8 @@ use super::lists::parse;
 use super::page::{PageProblem, unexpected};
 use super::row_index::{RowEvent, RowIndex, RowPage, index_of, view_of};
 use crate::client::{Client, Phase};
-use crate::wire::{MirrorError, write_line};
+use crate::event_line::write_line;
+use crate::wire::MirrorError;
 
 /// The number of superseded row events from which the oldest fold into the state, unless there are more rows.
 const MAX_SUPERSEDED: usize = 20_000;

@@ -131,7 +131,7 @@ impl LogTail {
                 return Err(PageProblem::RepeatedCursor { cursor: event.cursor }.into());
             }
             self.before = self.cursor.replace(event.cursor);
-            crate::wire::write_line(&event.json, lines);
+            crate::event_line::write_line(&event.json, lines);
         }
         match last {
             Some(last) => self.digest = Some(event_digest(&last)),
@@ -170,7 +170,7 @@ impl LogTail {
             if !event.is_plain {
                 parse(event)?;
             }
-            crate::wire::write_line(&event.json, lines);
+            crate::event_line::write_line(&event.json, lines);
         }
         self.start_at(Some(cursor));
         self.has_page_cursor = true;
