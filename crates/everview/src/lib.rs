@@ -72,7 +72,7 @@ pub mod command {
         AnyDecider, CommandBus, Decided, Decider, Decision, DecisionAcross, DispatchError, Draft,
         EventStore, Fields, FoundRow, LookupError, Message, MessageError, Need, ObjectWriter,
         Outcome, Receipt, RegisterError, RejectionReason, RowAnswer, RowRange, StoreError,
-        StreamDraft, StreamEvents,
+        StreamDraft, StreamEvents, is_event_of,
     };
     #[doc(inline)]
     pub use everview_core::typed::Rejection;
