@@ -15,7 +15,7 @@ use crate::{Error, Everview, Result};
 /// The number of events in a page.
 const PAGE_EVENTS: usize = 1_000;
 
-/// What a command would do.
+/// The result of deciding a command, before anything is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 #[must_use = "a decision changes nothing until its events are appended"]

@@ -11,7 +11,7 @@ use super::{DispatchError, Draft, EventStore, FoundRow, RowRange, StreamEvents, 
 use crate::encoding::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
-/// What a decider knows beside its state: the stream, the time, the sender and the rows of views.
+/// A decider's inputs beside its state: the stream, the time, the sender and the rows of views.
 ///
 #[cfg_attr(not(doctest), doc = include_str!("../../docs/context.md"))]
 #[derive(Clone, Copy)]

@@ -146,7 +146,7 @@ fn file_problems(path: &Path, text: &str) -> Vec<String> {
     if path.ends_with("mod.rs") {
         problems.push(format!("{shown}: name it after its folder, beside it"));
     }
-    // What a crate has in `docs` is no page, but a part of a doc comment.
+    // Files in a crate's `docs` are parts of doc comments, so they have no title.
     let is_comment =
         path.starts_with("crates") && path.iter().nth(2).is_some_and(|name| name == "docs");
     if extension == "md" && !is_comment && titles(text) != 1 {

@@ -215,7 +215,7 @@ impl Records {
     }
 }
 
-/// Tells the other tabs of new records, and hears of theirs. Without the channel, they poll.
+/// Announces new records to the other tabs, and receives theirs. Without the channel, they poll.
 pub(super) struct Announcements {
     channel: Option<BroadcastChannel>,
     _listener: Closure<dyn Fn()>,

@@ -31,7 +31,7 @@ const BATCH_COMMANDS: usize = 64;
 /// The name of the cache, in place of a server's URL.
 const CACHE_NAME: &str = "everview:local-log";
 
-/// What becomes of a write once its record, if it has one, is stored.
+/// A prepared write: its record, if it has one, and its result once that is stored.
 struct Draft {
     record: Option<String>,
     result: Result<Written>,
