@@ -1,4 +1,4 @@
-// MODULE is this crate, built with the profile `small`.
+// MODULE is this crate, and PAGE is `examples/pantry/page`, both built with the profile `small`.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -17,4 +17,10 @@ test("commands and a projector take at most 200 KB with gzip, and link neither S
   context.diagnostic(`${size} bytes`);
   assert.ok(size <= 200_000);
   for (const word of ["Berlin", "QUALIFY"]) assert.ok(!bytes.includes(word), word);
+});
+
+test("a page with a local log, a backend and only typed views links neither SQL nor time zones", () => {
+  const page = readFileSync(process.env.PAGE);
+  assert.ok(page.includes("jars"));
+  for (const word of ["Berlin", "QUALIFY"]) assert.ok(!page.includes(word), word);
 });

@@ -28,10 +28,12 @@ mod index;
 mod index_chunks;
 mod interval;
 mod live_list;
+mod order_by;
 mod plan;
 mod run;
 mod selection;
 mod serialize;
+mod sql_code;
 mod subquery;
 mod subscription;
 mod text_search;
@@ -58,9 +60,12 @@ pub(crate) use run::{
     CompiledQuery, FoundRows, ReadSource, ReferenceCache, ScanState, TrackedQuery, find,
 };
 pub use selection::Selection;
+pub(crate) use selection::among;
 pub(crate) use selection::is_excluded;
 pub use serialize::{Columns, is_safe_integer, write_csv};
+pub(crate) use sql_code::{CONDITIONS, SqlCode};
 pub use subquery::ConditionOutline;
+pub(crate) use subquery::enclose_if_subquery;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
 

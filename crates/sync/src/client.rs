@@ -59,7 +59,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Position, Timestamp};
+use everview_core::{Definitions, Engine, Position, Timestamp};
 
 use crate::wire::{Link, Mirror, MirrorError, Mirrored};
 use agreement::ViewAgreement;
@@ -117,6 +117,8 @@ const CATCH_UP_LAG: u64 = 1_000;
 #[derive(Debug)]
 pub struct Client {
     target: Target,
+    /// None with a backend.
+    node_code: Option<&'static NodeCode>,
     phase: Phase,
     /// The time of the last step. All times in here are milliseconds of a monotonic clock.
     now: i64,
@@ -154,14 +156,32 @@ pub struct Client {
     outputs: VecDeque<ClientOutput>,
 }
 
+/// The ways into the code that only a client of nodes runs. So a program that follows a backend links neither TOML nor SQL.
+#[derive(Debug)]
+struct NodeCode {
+    step: fn(&mut Client),
+    restore: fn(&mut Client, &mut Engine) -> bool,
+    compare: fn(&mut Client, &Engine),
+    parse_definitions: fn(&str) -> Option<Definitions>,
+}
+
+static NODE_CODE: NodeCode = NodeCode {
+    step: Client::call_nodes,
+    restore: Client::restore,
+    compare: Client::compare_with_node,
+    parse_definitions: |text| crate::definitions::parse(text).ok(),
+};
+
 impl Client {
     /// Creates a client. `seed` is for the jitter of backoffs, and `now` is the time of a monotonic clock.
     pub fn new(target: Target, seed: u64, now: Timestamp) -> Self {
-        if target.may_be_other && target.addresses.len() == 1 {
-            return Self::in_phase(Phase::Probing, target, seed, now);
+        let is_probing = target.may_be_other && target.addresses.len() == 1;
+        let phase = if is_probing { Phase::Probing } else { Phase::Finding };
+        let mut client = Self::in_phase(phase, target, seed, now);
+        client.node_code = Some(&NODE_CODE);
+        if !is_probing {
+            client.read_urls(false);
         }
-        let mut client = Self::in_phase(Phase::Finding, target, seed, now);
-        client.read_urls(false);
         client
     }
 
@@ -169,6 +189,7 @@ impl Client {
         let now = now.millis();
         Self {
             target,
+            node_code: None,
             phase,
             now,
             until: now,
@@ -226,9 +247,13 @@ impl Client {
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }
         self.expire();
-        if self.has_backend() {
-            return self.call_backend();
+        match self.node_code {
+            Some(code) => (code.step)(self),
+            None => self.call_backend(),
         }
+    }
+
+    fn call_nodes(&mut self) {
         if self.resubscription.pace == FeedPace::Away {
             return;
         }
@@ -298,8 +323,8 @@ impl Client {
         if mirrored.rewound.is_some() {
             self.agreement.forget_digests();
         }
-        if self.snapshot.has_arrived() {
-            mirrored.has_events = self.restore(engine);
+        if let Some(code) = self.node_code.filter(|_| self.snapshot.has_arrived()) {
+            mirrored.has_events = (code.restore)(self, engine);
         }
         mirrored.has_events |= self.apply_pulled(engine)?;
         self.check_regions();

@@ -27,15 +27,16 @@ pub(crate) mod row_range;
 mod scan;
 mod select;
 mod source;
+mod sql_selection;
 mod stale;
+mod subscriptions;
 pub(super) mod view;
 
-use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::define::nested_columns::nested;
-use super::{Engine, SwapDiff, ViewSet, ViewState};
+use super::{Engine, ViewSet, ViewState};
 use crate::dataflow::SourceShape;
 use crate::query::{ReadSource, Subscription, aggregate, bind_aggregates, find};
 use crate::table::Slot;
@@ -45,12 +46,12 @@ use crate::{
     LeftOut, Position, Read, ReadError, Selection, SqlError, Timestamp, Violation,
 };
 use doubt::Shortfall;
-use lists::OpenLists;
 pub use lists::{ListEdit, ListUpdate, LiveList};
 pub use scan::{Scan, ScanStep};
 pub(super) use select::CopiedShape;
 use source::RowSource;
 pub(super) use stale::StaleCache;
+pub(super) use subscriptions::Subscriptions;
 
 impl Engine {
     /// Answers a query at the playhead. If `now` is given, the result includes its age.
@@ -412,130 +413,6 @@ impl Engine {
             head: self.head(),
             time,
             age_millis: age,
-        }
-    }
-}
-
-/// The subscriptions, by number, and the live lists.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Subscriptions {
-    next: u64,
-    all: BTreeMap<u64, Subscription>,
-    /// The subscriptions of [`Engine::drain_deltas`], by view.
-    whole: BTreeMap<String, Subscription>,
-    lists: OpenLists,
-    /// None until the first subscription or list.
-    interpreter: Option<&'static super::SqlInterpreter>,
-}
-
-impl Subscriptions {
-    /// Returns itself, ready for a new subscription or list.
-    fn opening(&mut self) -> &mut Self {
-        self.interpreter = Some(&super::INTERPRETER);
-        self
-    }
-
-    fn each(&mut self) -> impl Iterator<Item = &mut Subscription> {
-        self.all.values_mut().chain(self.whole.values_mut())
-    }
-
-    /// Returns a subscription with the number of its view, or the reason why it cannot be polled.
-    fn polled(
-        &mut self,
-        number: u64,
-        views: &mut ViewSet,
-    ) -> Result<(usize, &mut Subscription), ReadError> {
-        let followed =
-            self.all.get_mut(&number).ok_or(ReadError::UnknownSubscription { number })?;
-        if let Some((view, _)) = followed.at {
-            views.check(view)?;
-            return Ok((view, followed));
-        }
-        let view = views.number(followed.selection.view())?;
-        views.compile_selection(view, &followed.selection)?;
-        Ok((view, followed))
-    }
-
-    /// Returns true if there is a subscription to this view.
-    pub(super) fn has_view(&self, view: usize) -> bool {
-        let mut each = self.all.values().chain(self.whole.values());
-        each.any(|followed| followed.at.as_ref().is_some_and(|(at, _)| *at == view))
-    }
-
-    /// Returns true if a subscription or a list follows the changes of this view.
-    pub(super) fn needs_changes(&self, view: usize) -> bool {
-        self.has_view(view) || self.lists.reads(view)
-    }
-
-    /// Returns the memory of the lists in bytes, roughly.
-    pub(super) fn memory(&self) -> usize {
-        self.lists.memory()
-    }
-
-    /// Updates the subscriptions from the changes in the views.
-    pub(super) fn follow(&mut self, views: &mut ViewSet) {
-        self.interpreter.inspect(|it| (it.follow)(self, views));
-    }
-
-    pub(super) fn follow_all(&mut self, views: &mut ViewSet) {
-        self.lists.follow(views);
-        let mark = views.dictionary.mark();
-        for followed in self.each() {
-            match followed.at {
-                Some((view, _)) if views.all[view].failure.is_some() => followed.forget(),
-                Some((view, _)) => {
-                    let ViewState { table, fold, .. } = &views.all[view];
-                    followed.follow(table, fold.query(), &mut views.dictionary);
-                }
-                None => {}
-            }
-        }
-        views.dictionary.forget_since(mark);
-    }
-
-    /// Detaches the subscriptions from views that are about to be replaced, unless their tables
-    /// stay.
-    pub(super) fn detach(&mut self, views: &mut ViewSet, stays: impl Fn(&str) -> bool) {
-        self.interpreter.inspect(|it| (it.detach)(self, views, &stays));
-    }
-
-    pub(super) fn detach_all(&mut self, views: &mut ViewSet, stays: &dyn Fn(&str) -> bool) {
-        self.lists.detach(views);
-        for followed in self.each().filter(|followed| !stays(followed.selection.view())) {
-            if let Some((view, _)) = followed.at {
-                followed.detach(&views.all[view].table, &mut views.dictionary);
-            }
-        }
-    }
-
-    /// Takes note that the views have lost the events after their position.
-    pub(super) fn rewind(&mut self, views: &mut ViewSet) {
-        self.lists.rewind(views);
-    }
-
-    /// Detaches the subscriptions to the views whose changes are known.
-    pub(super) fn carry_over(&mut self, views: &mut ViewSet, swap_diff: &SwapDiff) {
-        for followed in self.each() {
-            if let Some((view, _)) = followed.at
-                && let Some(deltas) = swap_diff.deltas(followed.selection.view())
-            {
-                followed.carry_over(deltas, &views.all[view].table, &mut views.dictionary);
-            }
-        }
-    }
-
-    /// Attaches the subscriptions to the new views.
-    pub(super) fn attach(&mut self, views: &mut ViewSet) {
-        self.interpreter.inspect(|it| (it.attach)(self, views));
-    }
-
-    pub(super) fn attach_all(&mut self, views: &mut ViewSet) {
-        for followed in self.each() {
-            let view = views.number(followed.selection.view()).ok();
-            let at = view.and_then(|view| {
-                Some((view, views.compile_selection(view, &followed.selection).ok()?))
-            });
-            followed.attach(at);
         }
     }
 }

@@ -10,6 +10,7 @@ use super::Selection;
 use super::interval::{IntervalSet, OpenKinds};
 use super::run::ReadSource;
 use super::selection::is_excluded;
+use super::sql_code::{CONDITIONS, ConditionCode};
 use super::text_search::TextSearch;
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
@@ -39,7 +40,7 @@ pub(super) struct FilterPart {
 #[derive(Debug, Clone)]
 enum RowTest {
     /// A condition, with its searches if it is nothing but searches for a text, joined by `OR`.
-    Sql(Expr<Operand>, Option<Vec<TextSearch>>),
+    Sql(Expr<Operand>, Option<Vec<TextSearch>>, &'static ConditionCode),
     /// A column has one of these cells, given by their bits in ascending order.
     Among(usize, Vec<u64>),
     /// The row is none of these.
@@ -74,7 +75,6 @@ impl QueryFilter {
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, SqlError> {
-        let view = source.name;
         let columns = &*source.table.columns;
         let mut filter = Self::default();
         if let Some((name, values)) = &selection.within {
@@ -90,15 +90,7 @@ impl QueryFilter {
             filter.parts.push(FilterPart { test, on: None });
         }
         if let Some(text) = selection.read.filter.as_ref().filter(|_| !selection.has_subquery()) {
-            let labels = |name: &QualifiedName| {
-                EnumLabels::of_column(source.enums, column(name, view, columns).ok()?)
-            };
-            let mut condition = sql::parse_expr(text)?.in_enum_order(&labels)?;
-            condition.mark_integer_divisions(&|name| {
-                let found = column(name, view, columns);
-                found.map_or_default(|it| NumberType::of_column(source.numbers, it))
-            });
-            filter.add_sql(&condition, view, columns, dictionary)?;
+            (selection.code.conditions()?.compile)(&mut filter, text, source, dictionary)?;
         }
         let contains =
             |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
@@ -114,13 +106,22 @@ impl QueryFilter {
         self.parts.push(FilterPart { test: RowTest::Among(column, bits), on: Some(on) });
     }
 
-    fn add_sql(
+    pub(super) fn add_condition(
         &mut self,
-        parsed: &Expr<Leaf>,
-        view: &str,
-        columns: &[String],
+        text: &str,
+        source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<(), SqlError> {
+        let view = source.name;
+        let columns = &*source.table.columns;
+        let labels = |name: &QualifiedName| {
+            EnumLabels::of_column(source.enums, column(name, view, columns).ok()?)
+        };
+        let mut parsed = sql::parse_expr(text)?.in_enum_order(&labels)?;
+        parsed.mark_integer_divisions(&|name| {
+            let found = column(name, view, columns);
+            found.map_or_default(|it| NumberType::of_column(source.numbers, it))
+        });
         let bound = parsed.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(Expr::Leaf(Operand::Constant(dictionary.cell(value))))),
             Expr::Leaf(Leaf::Name(name)) => {
@@ -174,7 +175,7 @@ impl QueryFilter {
     /// Returns false if no row with these known values meets all parts.
     pub(super) fn may_pass(&self, row: &[Option<Value>], search: &mut StaleSearch<'_>) -> bool {
         self.parts.iter().all(|part| match &part.test {
-            RowTest::Sql(expr, _) => search.may_hold(core::slice::from_ref(expr), row),
+            RowTest::Sql(expr, _, code) => (code.may_hold)(expr, row, search),
             RowTest::Among(column, bits) => row[*column].as_ref().is_none_or(|value| {
                 let cell = search.dictionary.find(&value.canonical());
                 cell.is_some_and(|cell| bits.binary_search(&cell.bits()).is_ok())
@@ -189,17 +190,17 @@ impl QueryFilter {
 
 impl RowTest {
     fn holds(&self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
-        if let Self::Sql(_, Some(searches)) = self
+        if let Self::Sql(_, Some(searches), _) = self
             && let Some(is_found) = TextSearch::any(searches, scope)
         {
             return Ok(is_found);
         }
         Ok(match self {
-            Self::Sql(expr, _) => {
+            Self::Sql(expr, _, code) => {
                 // The texts that a condition computes would otherwise add up over all rows.
                 let mark = scope.dictionary.mark();
                 let computed = scope.dictionary.computed();
-                let holds = expr.is_true("WHERE", scope);
+                let holds = (code.holds)(expr, scope);
                 if computed != scope.dictionary.computed() {
                     scope.dictionary.forget_since(mark);
                 }
@@ -280,7 +281,7 @@ fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Filte
         expr => {
             let on = served(&expr, dictionary);
             let searches = TextSearch::all_of(&expr, dictionary);
-            parts.push(FilterPart { test: RowTest::Sql(expr, searches), on });
+            parts.push(FilterPart { test: RowTest::Sql(expr, searches, &CONDITIONS), on });
         }
     }
 }

@@ -12,14 +12,14 @@ use alloc::vec::Vec;
 use core::ops::{ControlFlow, Range};
 
 use super::cursor::{CursorError, LastRow, PageCursor, checksum};
-use super::filter::{self, QueryFilter};
+use super::filter::QueryFilter;
 use super::index::{ResumePoint, SecondaryIndex};
 use super::interval::IntervalSet;
 use super::plan::{Access, Explain, IndexMatch, IndexRequest, ReadOrder};
 use super::{ReadError, Selection};
 use crate::collections::sort;
-use crate::dataflow::{Dataflow, SortCollation, TopKSortKey};
-use crate::sql::{EnumLabels, Expr, Function, Leaf, NumberType, SortTerm, SqlError, parse_order};
+use crate::dataflow::{Dataflow, TopKSortKey};
+use crate::sql::{EnumLabels, NumberType};
 use crate::stale::StaleSearch;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
@@ -106,7 +106,10 @@ impl CompiledQuery {
         let filter = QueryFilter::new(selection, source, dictionary).map_err(place("where"))?;
         let mut order = match (&read.order, source.query.filter(|query| query.ordered().is_some()))
         {
-            (Some(text), _) => ReadOrder::Terms(terms(text, source).map_err(place("order by"))?),
+            (Some(text), _) => {
+                let terms = selection.code.conditions().and_then(|it| (it.order)(text, source));
+                ReadOrder::Terms(terms.map_err(place("order by"))?)
+            }
             (None, Some(query)) => {
                 query.terms().map_or(ReadOrder::View, |terms| ReadOrder::Terms(terms.to_vec()))
             }
@@ -570,29 +573,4 @@ impl<'r> QueryRun<'r> {
             examined: 0,
         }
     }
-}
-
-/// Parses the terms of an ORDER BY.
-fn terms(text: &str, source: &ReadSource<'_>) -> Result<Vec<TopKSortKey>, SqlError> {
-    let term = |SortTerm { expr, is_downwards, offset, nulls }| {
-        if let Some(offset) = nulls {
-            return Err(SqlError::unsupported("NULLS; write it in a SELECT", offset));
-        }
-        let (expr, is_collated) = match &expr {
-            Expr::Call(Function::Collate, sorted) => (&sorted[0], true),
-            expr => (expr, false),
-        };
-        let Expr::Leaf(Leaf::Name(name)) = expr else {
-            let construct = "sorting by what is no column; write it in a SELECT";
-            return Err(SqlError::unsupported(construct, offset));
-        };
-        let column = filter::column(name, source.name, &source.table.columns)?;
-        let mut key =
-            TopKSortKey::new(column, is_downwards, EnumLabels::of_column(source.enums, column));
-        if is_collated {
-            key.collation = Some(SortCollation::Unicode);
-        }
-        Ok(key)
-    };
-    parse_order(text)?.into_iter().map(term).collect()
 }

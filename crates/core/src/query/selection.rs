@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
-use super::subquery::enclose_if_subquery;
+use super::sql_code::{CONDITIONS, SqlCode};
 use super::{Read, ReadError};
 use crate::dataflow::Dataflow;
-use crate::sql::{bind_parameter, sql_enclosed, sql_literal, sql_name};
+use crate::sql::{bind_parameter, sql_literal, sql_name};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Position, Row, Value};
 
@@ -36,7 +36,7 @@ pub struct Selection {
     pub(crate) select: Option<String>,
     pub(crate) budget: Option<u64>,
     /// The condition in parentheses, if it has a subquery.
-    pub(super) subquery_condition: Option<String>,
+    pub(crate) subquery_condition: Option<String>,
     /// The further views that such a condition may read, if the reader is limited.
     readable: Vec<Self>,
     pub(crate) is_explained: bool,
@@ -51,28 +51,18 @@ pub struct Selection {
     pub(super) is_counted: bool,
     /// The values of the row that the cursor refers to, once they were looked up.
     pub(crate) last_row: Option<RowValues>,
-}
-
-impl From<Read> for Selection {
-    fn from(read: Read) -> Self {
-        let subquery_condition = enclose_if_subquery(read.filter.as_ref());
-        Self { read, subquery_condition, ..Self::default() }
-    }
+    pub(crate) code: SqlCode,
 }
 
 impl Selection {
     /// Selects all rows of a view.
     pub fn new(view: impl Into<String>) -> Self {
-        Read::new(view).into()
+        Self::of_read(Read::new(view))
     }
 
-    /// Selects all rows of a `SELECT` over the views. It is computed as a derived view is, but is in no
-    /// digest, snapshot or list of views.
-    ///
-    /// It may also read `changes(view)` of a table view. For each event that changed a row, that has the row
-    /// before with `change_sign` −1 and the row after with 1, and the event's `change_position` and `change_time`.
-    pub fn select(sql: impl Into<String>) -> Self {
-        Self { select: Some(sql.into()), ..Self::default() }
+    /// Creates a selection that cannot run SQL yet.
+    pub(crate) fn of_read(read: Read) -> Self {
+        Self { read, ..Self::default() }
     }
 
     /// Returns the name of the view. It is empty for a `SELECT`.
@@ -85,48 +75,18 @@ impl Selection {
     #[doc(hidden)]
     pub fn describe(&self) -> (Option<&str>, usize, Read) {
         let mut read = self.read.clone();
-        if let Some((column, values)) = &self.within {
-            let listed = among(column, values);
+        if let Some(((column, values), code)) = self.within.as_ref().zip(self.code.conditions) {
+            let listed = (code.among)(column, values);
             let both = read.filter.map(|filter| format!("{listed} AND ({filter})"));
             read.filter = both.or(Some(listed));
         }
         (self.select.as_deref(), self.skip, read)
     }
 
-    /// Keeps the rows that meet a condition, in SQL over the columns, and also the earlier conditions.
-    ///
-    /// A subquery in it may read any view. For a condition from outside, add [`Selection::without_sources`].
-    pub fn filter(mut self, condition: impl Into<String>) -> Self {
-        let condition = match self.read.filter.take() {
-            Some(earlier) => both(earlier, condition.into()),
-            None => condition.into(),
-        };
-        let read = self.read.filter(condition);
-        Self { subquery_condition: enclose_if_subquery(read.filter.as_ref()), read, ..self }
-    }
-
     /// Keeps the rows in which a cell [contains a text](Value::contains), in any case.
     pub fn containing(mut self, text: &str) -> Self {
         self.texts.extend((!text.is_empty()).then(|| text.to_lowercase()));
         self
-    }
-
-    /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
-    /// other conditions nor their errors reveal further rows. A subquery reads only these rows too.
-    ///
-    /// After several calls, the last one has this priority, and the others are ordinary conditions.
-    pub fn within(
-        mut self,
-        column: impl Into<String>,
-        values: impl IntoIterator<Item = Value>,
-    ) -> Self {
-        // Repeating a call must not make this another query for its cursors.
-        match self.within.replace((column.into(), values.into_iter().collect())) {
-            Some(earlier) if self.within.as_ref() != Some(&earlier) => {
-                self.filter(among(&earlier.0, &earlier.1))
-            }
-            _ => self,
-        }
     }
 
     /// Is for a reader who may read this view, but not the views behind it. The
@@ -174,7 +134,8 @@ impl Selection {
 
     /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys. It replaces an earlier order.
     pub fn order(self, columns: impl Into<String>) -> Self {
-        Self { read: self.read.order(columns), ..self }
+        let code = SqlCode { conditions: Some(&CONDITIONS), ..self.code };
+        Self { read: self.read.order(columns), code, ..self }
     }
 
     /// Leaves out the first rows.
@@ -220,9 +181,13 @@ impl Selection {
         Self { is_explained: true, ..self }
     }
 
-    /// Gives the parameter `:name` of a `SELECT` a value.
-    pub fn bind(self, name: &str, value: &Value) -> Self {
-        Self { select: self.select.map(|sql| bind_parameter(&sql, name, value)), ..self }
+    /// Gives the parameter `:name` a value, in the `SELECT` and the conditions that it has so far.
+    pub fn bind(mut self, name: &str, value: &Value) -> Self {
+        let Self { select, read, subquery_condition, .. } = &mut self;
+        for sql in [select, &mut read.filter, subquery_condition].into_iter().flatten() {
+            *sql = bind_parameter(sql, name, value);
+        }
+        self
     }
 
     /// Returns the position of the previous page, if the cursor only refers to a row there. Such a cursor is
@@ -246,22 +211,12 @@ impl Selection {
 }
 
 /// Returns the condition that a column has one of some values.
-fn among(column: &str, values: &[Value]) -> String {
+pub(crate) fn among(column: &str, values: &[Value]) -> String {
     let list: Vec<String> = values.iter().map(sql_literal).collect();
     if list.is_empty() {
         return "FALSE".into();
     }
     format!("{} IN ({})", sql_name(column), list.join(", "))
-}
-
-/// Returns the conjunction of two conditions. One that would close its own parentheses is invalid, and
-/// is returned alone for the parser to refuse.
-fn both(earlier: String, later: String) -> String {
-    match (sql_enclosed(&earlier), sql_enclosed(&later)) {
-        (Some(earlier), Some(later)) => format!("{earlier} AND {later}"),
-        (None, _) => earlier,
-        (_, None) => later,
-    }
 }
 
 /// Returns true if a row is among those of [`Selection::excluding`].

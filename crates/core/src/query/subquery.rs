@@ -26,7 +26,7 @@ pub struct ConditionOutline {
 }
 
 /// Returns a condition in parentheses, if it has a subquery and cannot close them itself.
-pub(super) fn enclose_if_subquery(condition: Option<&String>) -> Option<String> {
+pub(crate) fn enclose_if_subquery(condition: Option<&String>) -> Option<String> {
     sql_enclosed(condition.filter(|it| has_subquery(it))?)
 }
 

@@ -14,7 +14,7 @@ use everview_core::{Definitions, Digest, Engine, Position, ReadError};
 
 use super::digests::DigestHistory;
 use super::pending_request::RequestPurpose;
-use super::{Client, ClientOutput, Phase, STALE_MS, Status, outdated};
+use super::{Client, ClientOutput, NodeCode, Phase, STALE_MS, Status, outdated};
 use crate::definitions;
 use crate::wire::{Link, SliceProof};
 
@@ -70,9 +70,9 @@ pub(super) struct ViewAgreement {
 }
 
 impl ViewAgreement {
-    pub(super) fn begin(&mut self, text: &str) {
+    pub(super) fn begin(&mut self, text: &str, code: Option<&NodeCode>) {
         self.text = text.into();
-        self.theirs = definitions::parse(text).ok().map(Rc::new);
+        self.theirs = code.and_then(|it| (it.parse_definitions)(text)).map(Rc::new);
         self.outdated = None;
         self.merge_outdated();
     }
@@ -157,9 +157,13 @@ impl Client {
     /// Compares the definitions and the rows of an engine with the server's. Rows are compared only
     /// while its views are at the last event of the server, and show no predictions.
     pub fn compare(&mut self, engine: &Engine) {
-        if self.has_backend() {
-            return engine.log().index_keys(super::backend::INDEX_STEP_EVENTS);
+        match self.node_code {
+            Some(code) => (code.compare)(self, engine),
+            None => engine.log().index_keys(super::backend::INDEX_STEP_EVENTS),
         }
+    }
+
+    pub(super) fn compare_with_node(&mut self, engine: &Engine) {
         self.check_own_views(engine);
         self.note_upcasters(engine);
         let Some(is_slice) = self.link().map(|link| link.proof().is_some()) else { return };
@@ -342,7 +346,7 @@ impl Client {
         if purpose == RequestPurpose::Definitions {
             agreement.is_outdated = false;
             if text != agreement.text {
-                agreement.begin(text);
+                agreement.begin(text, self.node_code);
                 agreement.has_changed = true;
                 agreement.is_new = true;
                 agreement.forget_digests();

@@ -175,7 +175,6 @@ pub enum PushOutcome {
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct BackendState {
-    is_followed: bool,
     shape: BackendShape,
     /// The [origin](BackendShape::origin) that its log needs.
     origin: String,
@@ -262,7 +261,6 @@ impl Client {
         let mut client = Self::in_phase(Phase::Loading, target, seed, now);
         client.nodes = vec![name.into()];
         client.handshake.is_found = true;
-        client.backend.is_followed = true;
         client.backend.is_requested = true;
         client.backend.poll_ms = poll_ms.unwrap_or(POLL_MS).max(1).into();
         client.begin_subscription();
@@ -271,7 +269,7 @@ impl Client {
 
     /// Returns true if it was created by [`Client::of_backend`].
     pub const fn has_backend(&self) -> bool {
-        self.backend.is_followed
+        self.node_code.is_none()
     }
 
     /// Returns the reason if the backend has events that the client cannot take. Unlike in an outage, its rows are

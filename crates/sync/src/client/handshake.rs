@@ -238,7 +238,7 @@ impl Client {
         if self.in_flight.is_empty() {
             let definitions = core::mem::take(&mut self.handshake.definitions);
             let commands = core::mem::take(&mut self.handshake.commands);
-            self.agreement.begin(&definitions);
+            self.agreement.begin(&definitions, self.node_code);
             self.outputs.push_back(ClientOutput::Opened { definitions, commands });
             self.signal(Signal::Answer);
             self.older_types.requested = self.needed_older_types();

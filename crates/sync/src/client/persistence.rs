@@ -118,7 +118,7 @@ impl Client {
             Identity { name: text_at(head, "user"), has_slice, tag: text_at(head, "tag") };
         let definitions = text_at(head, "definitions")?;
         self.begin_subscription();
-        self.agreement.begin(&definitions);
+        self.agreement.begin(&definitions, self.node_code);
         self.agreement.is_unconfirmed = true;
         self.agreement.is_of_other_page = text_at(head, "app") != self.target.app;
         self.outputs.push_back(ClientOutput::Opened { definitions, commands: String::new() });

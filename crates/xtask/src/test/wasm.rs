@@ -22,13 +22,17 @@ pub(super) fn node(gate: &mut Gate) -> Result<()> {
     run(gate, "*", &[])
 }
 
-/// Checks a module with only commands and a projector. It is built alone, so that it gets no features of others.
+/// Checks a module with only commands and a projector, and a page without SQL. Each is built alone, so that it gets no features of others.
 pub(super) fn small(gate: &mut Gate) -> Result<()> {
     let selection = "--package everview-small --target wasm32-unknown-unknown --profile small";
     shell::run(&mut shell::cargo(&format!("build {selection}")))?;
     let module = project::target("wasm32-unknown-unknown/small/everview_small.wasm");
+    shell::run(&mut shell::cargo(
+        "build --package pantry-page --target wasm32-unknown-unknown --profile small",
+    ))?;
     let mut test = shell::command("node");
-    gate.run(Runner::Node, test.args(["--test", "tests/small/size.test.mjs"]).env("MODULE", module))
+    test.env("PAGE", module.with_file_name("pantry-page.wasm")).env("MODULE", module);
+    gate.run(Runner::Node, test.args(["--test", "tests/small/size.test.mjs"]))
 }
 
 pub(super) fn component(_: &mut Gate) -> Result<()> {

@@ -52,7 +52,7 @@ impl RowLookup {
     pub(super) fn has_same_result(&self, engine: &mut Engine) -> bool {
         match self {
             Self::Key { view, key, row } => engine.row_with(view, key).as_ref() == Ok(row),
-            Self::Range { range, rows } => engine.rows_in(range).as_ref() == Ok(rows),
+            Self::Range { range, rows } => (range.seek)(engine, range).as_ref() == Ok(rows),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The only ways from folding and seeking into the code for SQL.
 //!
-//! Only calls that take definitions or a selection name [`INTERPRETER`]. So the linker drops the parser, the operators
+//! Only calls that take definitions or compile a `SELECT` name [`INTERPRETER`]. So the linker drops the parser, the operators
 //! and the time zones from a program whose views are all written in Rust.
 
 use alloc::vec::Vec;
@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::FoldSource;
 use crate::dataflow::{Dataflow, DataflowState, DataflowView};
 use crate::engine::define::backfill::Backfill;
-use crate::engine::{RustCode, Subscriptions, ViewSet, ViewState};
+use crate::engine::{RustCode, ViewSet, ViewState};
 use crate::projection::{DeclaredProjection, EventScope, QuarantinedEvent, ScratchBuffers};
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::{ChangeRecorder, Table};
@@ -39,9 +39,6 @@ pub(crate) struct SqlInterpreter {
         Vec<Vec<StaleRow>>,
         &mut StaleSearch<'_>,
     ) -> Vec<StaleRow>,
-    pub(crate) follow: fn(&mut Subscriptions, &mut ViewSet),
-    pub(crate) attach: fn(&mut Subscriptions, &mut ViewSet),
-    pub(crate) detach: fn(&mut Subscriptions, &mut ViewSet, &dyn Fn(&str) -> bool),
     pub(super) follow_unique: fn(&mut ViewSet),
     pub(super) has_duplicates: fn(&mut ViewSet) -> bool,
     pub(super) new_duplicate: fn(&mut ViewSet) -> Option<Breakage>,
@@ -57,9 +54,6 @@ pub(crate) static INTERPRETER: SqlInterpreter = SqlInterpreter {
     checkpoint: Dataflow::checkpoint,
     restore: Dataflow::restore,
     stale: Dataflow::stale,
-    follow: Subscriptions::follow_all,
-    attach: Subscriptions::attach_all,
-    detach: Subscriptions::detach_all,
     follow_unique: ViewSet::follow_unique,
     has_duplicates: ViewSet::has_duplicates,
     new_duplicate: ViewSet::new_duplicate,

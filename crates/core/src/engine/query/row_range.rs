@@ -31,6 +31,8 @@ pub struct RowRange {
     limit: usize,
     /// Finds its rows. Stores call it through the range, so that rules without ranges link no SQL.
     pub(crate) scan: fn(&Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
+    /// Does the same by an index.
+    pub(crate) seek: fn(&mut Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
 }
 
 impl PartialEq for RowRange {
@@ -59,6 +61,7 @@ impl RowRange {
             order: None,
             limit: usize::MAX,
             scan: Engine::scan_range,
+            seek: Engine::rows_in,
         }
     }
 

@@ -27,6 +27,20 @@ const CLOSED_VIEW: &str = "a subquery over this view; name one that you may read
 /// The growth of the dictionary, in bytes, below which a `SELECT` is never rebuilt to free texts.
 const MIN_GARBAGE_BYTES: usize = 4 << 20;
 
+/// The only ways into this module's code, which a selection [brings with its SQL](crate::query::SqlCode).
+#[derive(Debug)]
+pub(super) struct SelectCode {
+    compile: fn(&Selection, &ViewSet) -> Result<PrivateSelect, ReadError>,
+    step: fn(&mut PrivateSelect, &mut ViewSet, &Log, usize) -> Result<bool, ReadError>,
+    stale_rows: fn(&PrivateSelect, &Engine) -> Vec<StaleRow>,
+}
+
+pub(super) static SELECTS: SelectCode = SelectCode {
+    compile: PrivateSelect::compile,
+    step: PrivateSelect::take_changes,
+    stale_rows: PrivateSelect::find_stale_rows,
+};
+
 /// A `SELECT` with its rows as of the last step.
 #[derive(Debug, Clone)]
 pub(super) struct PrivateSelect {
@@ -35,12 +49,24 @@ pub(super) struct PrivateSelect {
     sources: Vec<CopiedSource>,
     /// The bytes of the dictionary when it was first up to date.
     first_bytes: Option<usize>,
+    code: &'static SelectCode,
 }
 
 impl PrivateSelect {
     /// Compiles the `SELECT` of a selection, and its condition if that has a subquery. It reads no rows yet.
     pub(super) fn new(selection: &Selection, engine: &ViewSet) -> Result<Self, ReadError> {
-        let mut own = Self { views: ViewSet::default(), sources: Vec::new(), first_bytes: None };
+        let code = selection.code.select.and_then(|it| it.downcast_ref::<SelectCode>());
+        let missing = || invalid(SqlError::unsupported("a SELECT in this selection", 0));
+        (code.ok_or_else(missing)?.compile)(selection, engine)
+    }
+
+    fn compile(selection: &Selection, engine: &ViewSet) -> Result<Self, ReadError> {
+        let mut own = Self {
+            views: ViewSet::default(),
+            sources: Vec::new(),
+            first_bytes: None,
+            code: &SELECTS,
+        };
         own.views.budget.chosen =
             Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
         let filtered = engine.index(selection.filtered_name());
@@ -129,6 +155,10 @@ impl PrivateSelect {
 
     /// Returns the rows that its result may have wrongly or may lack.
     pub(super) fn stale_rows(&self, engine: &Engine) -> Vec<StaleRow> {
+        (self.code.stale_rows)(self, engine)
+    }
+
+    fn find_stale_rows(&self, engine: &Engine) -> Vec<StaleRow> {
         let mut rows = alloc::vec![Vec::new(); self.views.all.len()];
         let search = &mut StaleSearch::new(&engine.views.dictionary);
         for (source, (view, wanted)) in self.sources.iter().zip(self.source_requests(&engine.views))
@@ -156,6 +186,15 @@ impl PrivateSelect {
     /// Takes in up to `max_rows` changed rows of each source, and settles its views. Returns true if it is
     /// up to date.
     pub(super) fn step(
+        &mut self,
+        engine: &mut ViewSet,
+        log: &Log,
+        max_rows: usize,
+    ) -> Result<bool, ReadError> {
+        (self.code.step)(self, engine, log, max_rows)
+    }
+
+    fn take_changes(
         &mut self,
         engine: &mut ViewSet,
         log: &Log,
