@@ -1,7 +1,7 @@
 //! The Rust code of the bank in `together`, in four programs.
 //!
 //! - `serve …` is `everview serve` with the domain.
-//! - `follow TOKEN URL…` is a follower that a test drives over HTTP.
+//! - `follow FOLDER TOKEN URL…` is a follower that keeps its events, and that a test drives over HTTP.
 //! - `local FOLDER` is a local log that a test drives in the same way.
 //! - `mount FOLDER LOG` is a node of a cluster inside a router.
 //!
@@ -89,9 +89,9 @@ async fn split(
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn follow(token: &str, first: &str, others: &[&str]) -> Result<()> {
+async fn follow(folder: &str, token: &str, first: &str, others: &[&str]) -> Result<()> {
     let settings = others.iter().fold(Everview::follow(first), |settings, url| settings.or(*url));
-    let follower = settings.token(token).domain(domain()).start()?;
+    let follower = settings.token(token).keep_in(folder).domain(domain()).start()?;
     let read =
         async |State(follower)| state(&follower).map(Json).map_err(|error| error.to_string());
     let router = Router::new().route("/state", get(read)).route("/split/{account}", post(split));
@@ -144,7 +144,7 @@ async fn mount(folder: &str, log: &str) -> Result<()> {
 fn main() -> Result<ExitCode> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match &arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["follow", token, first, others @ ..] => follow(token, first, others)?,
+        ["follow", folder, token, first, others @ ..] => follow(folder, token, first, others)?,
         ["local", folder] => local(folder)?,
         ["mount", folder, log] => mount(folder, log)?,
         _ => return Ok(cli::main_with(|server| server.domain(domain()))),

@@ -106,8 +106,9 @@ export class World {
     client.live.watch(() => this.halves.push(...client.rows("halves")));
     for (const { user } of this.setup.hasRust ? [this.devices[0], this.auditor] : []) {
       const urls = this.bank.nodes.map(({ url }) => url);
-      const program = await startRust("follow", credentialOf(user), ...urls);
-      this.rustFollowers.push({ user, program });
+      const folder = this.bank.newPath("kept");
+      const start = () => startRust("follow", folder, credentialOf(user), ...urls);
+      this.rustFollowers.push({ user, start, program: await start() });
     }
   }
 

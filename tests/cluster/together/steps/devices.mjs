@@ -89,3 +89,15 @@ export const nextUser = {
     device.close();
   },
 };
+
+/** Programs in Rust are killed, and go on from the events that they have stored. */
+export const rustFollowersReturn = {
+  needs: ({ hasRust }) => hasRust,
+  async run(world) {
+    for (const follower of world.rustFollowers) {
+      await follower.program.kill();
+      await world.append(["Deposited", SHARED, { cents: 3 }]);
+      follower.program = await follower.start();
+    }
+  },
+};
