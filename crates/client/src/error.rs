@@ -77,6 +77,18 @@ pub enum Error {
     /// The storage of a follower's commands or of a local log has failed, for this reason.
     #[error("the storage has failed: {0}")]
     Storage(String),
+    /// A later release of the program has written an event to the command's stream of a local log, and this one does
+    /// not know its type. The command was not decided.
+    #[error(
+        "expected only known events in `{stream}`, found `{event_type}` of a later release: reload the page, or \
+         update the program"
+    )]
+    StreamOutdated {
+        /// The stream of the command.
+        stream: String,
+        /// The type of the event.
+        event_type: String,
+    },
     /// An import has added nothing, since it has this fault.
     #[error("nothing was imported: {0}")]
     Import(String),
@@ -117,6 +129,12 @@ pub enum Error {
     /// A definitions file cannot be parsed.
     #[error(transparent)]
     Definitions(#[from] DefinitionsError),
+    /// A domain has definitions, and so has the log already. Nothing of the domain was added.
+    #[error(
+        "expected one text of definitions, found a second, which would replace the views and permissions of the \
+         first: join the texts, or replace them with `define_toml`"
+    )]
+    SecondDefinitions,
     /// A view cannot be defined.
     #[error(transparent)]
     Define(#[from] Box<DefineError>),

@@ -77,12 +77,12 @@ impl Everview {
         self.add_domain(Domain::new().table(view))
     }
 
-    /// Adds the deciders, views and upcasters of a domain. If it has definitions, they replace the declared
-    /// views, unless a folder keeps others.
+    /// Adds the deciders, views and upcasters of a domain, and its definitions unless a folder keeps others.
     ///
     /// # Errors
     ///
-    /// When one of them is refused. Those before it stay.
+    /// [`Error::SecondDefinitions`] when an earlier domain had definitions too, and others when a decider or a
+    /// view is refused. Those before that one stay.
     pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
         let add_deciders = domain.take_deciders();
         on_host!(self.add_views(domain))?;
@@ -112,7 +112,7 @@ impl Everview {
         positions(self.outcome_of(command)?)
     }
 
-    pub(crate) fn outcome_of(&self, command: Command) -> Result<Outcome> {
+    fn outcome_of(&self, command: Command) -> Result<Outcome> {
         on_host!(self.dispatch(command))
     }
 
@@ -183,7 +183,9 @@ impl Everview {
         &self,
         selection: impl Into<Selection>,
     ) -> crate::follow::Live<crate::follow::LiveRows<T>> {
-        self.live_at(self.playhead, selection.into())
+        let (list, live) = crate::follow::typed_list(selection.into());
+        on_host!(self.watch(self.playhead, list));
+        live
     }
 
     /// Returns a sentence for each thing that is wrong with the deciders, the views or the events, or may be.

@@ -29,6 +29,7 @@ mod indexed_db;
 mod keep;
 mod list;
 mod live;
+#[cfg(feature = "leptos")]
 mod own_log;
 mod owner;
 mod panic;
@@ -53,12 +54,13 @@ use tokio::sync::watch;
 pub use crate::decision::Decision;
 use crate::everview::{positions, typed_outcome};
 use crate::handle::Handle;
+use crate::host::{AnyHost, MemoryHost};
 use crate::state::SharedState;
 pub use crate::{Error, Result};
 use crate::{Everview, NamedView};
 pub(crate) use delivery::Delivery;
-pub(crate) use list::BoxedList;
 use list::TypedList;
+pub(crate) use list::{BoxedList, typed_list};
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
 pub use queue::{PendingCommand, RejectedCommand};
@@ -88,6 +90,11 @@ impl fmt::Debug for Follower {
 }
 
 impl Follower {
+    fn new(handle: Handle, connection: Live<Connection>) -> Self {
+        let host = MemoryHost { handle: handle.clone(), has_follower_playhead: true };
+        Self { everview: Everview::of_host(AnyHost::Memory(host)), handle, connection }
+    }
+
     /// Waits until it has its stored events, or else those that the node or the backend had at the start.
     ///
     /// # Errors
@@ -148,7 +155,7 @@ impl Follower {
         &self,
         command: Command,
     ) -> impl Future<Output = Result<Delivery>> + Send + use<> {
-        let delivery = self.update(|session, engine| session.dispatch(engine, command));
+        let delivery = self.handle.run(|state| FollowerSession::send(state, command));
         async { delivery?.await.map_err(|_| Error::stopped()) }
     }
 

@@ -1,6 +1,4 @@
 //! Views in a Leptos page: rows and the connection are signals, and a command is an action.
-//!
-//! The hooks work alike on an `Everview` in memory and on a follower.
 
 mod action;
 mod for_rows;
@@ -19,42 +17,31 @@ use action::command_action;
 pub use for_rows::*;
 pub use undo::{Undo, use_undo};
 
-/// The place from which a page has its rows.
-#[derive(Clone)]
-enum PageSource {
-    Follower(Follower),
-    /// A log of its own, and the position that the page shows, if that is in the past.
-    Own(Everview, RwSignal<Option<Position>>),
-}
+type FollowerContext = StoredValue<Follower, LocalStorage>;
 
-type SourceContext = StoredValue<PageSource, LocalStorage>;
-
-/// Gives an `Everview` to this component and to all within it. The hooks panic without this or a follower.
+/// Gives a follower of an `Everview` in memory to this component and to all within it. Its clones can still be used.
+///
+/// # Panics
+///
+/// Panics if the log has a node, which no page has.
 pub fn provide_everview(everview: Everview) {
-    provide_context(SourceContext::new_local(PageSource::Own(everview, RwSignal::new(None))));
+    provide_follower(everview.into_follower().unwrap_or_else(|error| panic!("{error}")));
 }
 
-/// Gives a follower to this component and to all within it.
+/// Gives a follower to this component and to all within it. The hooks panic without one.
 pub fn provide_follower(follower: Follower) {
-    provide_context(SourceContext::new_local(PageSource::Follower(follower)));
+    provide_context(FollowerContext::new_local(follower));
 }
 
-fn use_source() -> SourceContext {
+fn use_stored_follower() -> FollowerContext {
     use_context().unwrap_or_else(|| {
         panic!("expected `provide_everview` or `provide_follower` in a component above")
     })
 }
 
 /// Returns the follower, to withdraw a command or to ask why.
-///
-/// # Panics
-///
-/// Panics without [`provide_follower`].
 pub fn use_follower() -> Follower {
-    match use_source().get_value() {
-        PageSource::Follower(follower) => follower,
-        PageSource::Own(..) => panic!("expected `provide_follower`, found `provide_everview`"),
-    }
+    use_stored_follower().get_value()
 }
 
 /// Returns the live rows of a selection, each as a `T`. The function may read signals.
@@ -63,69 +50,40 @@ where
     T: DeserializeOwned + Send + Sync + 'static,
     S: Into<Selection>,
 {
-    let source = use_source().get_value();
+    let follower = use_follower();
     let (rows, set_rows) = signal(LiveRows::default());
-    Effect::new(move || {
-        let live = match &source {
-            PageSource::Follower(follower) => follower.live(selection()),
-            PageSource::Own(log, playhead) => log.live_at(playhead.get(), selection().into()),
-        };
-        forward(live, set_rows);
-    });
+    Effect::new(move || forward(follower.live(selection()), set_rows));
     rows
 }
 
 /// Returns a function that shows all rows as they were after the event at a position. At the
 /// [head](Connection::head), they are live again.
 pub fn use_seek() -> impl Fn(Position) + Copy + Send + Sync + 'static {
-    let source = use_source();
-    move |position| match source.try_get_value() {
+    let follower = use_stored_follower();
+    move |position| {
+        let Some(follower) = follower.try_get_value() else { return };
         // It fails only after a panic, which the connection reports.
-        Some(PageSource::Follower(follower)) if position < follower.head() => {
-            drop(follower.seek(position));
-        }
-        Some(PageSource::Follower(follower)) => drop(follower.seek_live()),
-        Some(PageSource::Own(log, playhead)) => {
-            playhead.set(Some(position).filter(|it| *it < log.head()));
-        }
-        None => {}
+        drop(if position < follower.head() {
+            follower.seek(position)
+        } else {
+            follower.seek_live()
+        });
     }
 }
 
 /// Returns the state of the connection. An `Everview` in memory is always live.
 pub fn use_connection() -> ReadSignal<Connection> {
-    let (latest, playhead) = match use_source().get_value() {
-        PageSource::Follower(follower) => return signal_of(follower.connection()),
-        PageSource::Own(log, playhead) => (signal_of(log.live_connection()), playhead),
-    };
-    let shown = move || {
-        let mut now = latest.get();
-        now.position = playhead.get().unwrap_or(now.head);
-        now
-    };
-    let (connection, set_connection) = signal(untrack(shown));
-    Effect::new(move || set_connection.set(shown()));
-    connection
+    signal_of(use_follower().connection())
 }
 
 /// Returns the [commands that no node has decided](Follower::pending).
 pub fn use_pending() -> ReadSignal<Vec<PendingCommand>> {
-    commands_of_follower(Follower::pending)
+    signal_of(use_follower().pending())
 }
 
 /// Returns the [commands that have failed](Follower::rejected) while no component could show that.
 pub fn use_rejected() -> ReadSignal<Vec<RejectedCommand>> {
-    commands_of_follower(Follower::rejected)
-}
-
-/// An `Everview` in memory has none, since it decides each command at once.
-fn commands_of_follower<T: Clone + Send + Sync + 'static>(
-    list: fn(&Follower) -> Live<Vec<T>>,
-) -> ReadSignal<Vec<T>> {
-    match use_source().get_value() {
-        PageSource::Follower(follower) => signal_of(list(&follower)),
-        PageSource::Own(..) => signal(Vec::new()).0,
-    }
+    signal_of(use_follower().rejected())
 }
 
 /// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one, or the
@@ -133,13 +91,13 @@ fn commands_of_follower<T: Clone + Send + Sync + 'static>(
 ///
 /// [`use_rejected`] lists a failure that comes after the component has gone, and one that another has displaced.
 pub fn use_dispatch() -> Action<Command, Result<Vec<Position>, Error>> {
-    command_action(use_source().get_value(), positions)
+    command_action(use_follower(), positions)
 }
 
 /// Returns an action like [`use_dispatch`], whose value has a rejection of the type `E` as that type.
 pub fn use_try_dispatch<E: Rejection + Send + Sync + 'static>()
 -> Action<Command, Result<Result<Vec<Position>, E>, Error>> {
-    command_action(use_source().get_value(), typed_outcome)
+    command_action(use_follower(), typed_outcome)
 }
 
 fn signal_of<T: Clone + Send + Sync + 'static>(live: Live<T>) -> ReadSignal<T> {

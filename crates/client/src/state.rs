@@ -4,8 +4,9 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use core::cell::RefCell;
 
-use everview_core::{CommandBus, Engine, Timestamp};
+use everview_core::{Command, CommandBus, Engine, Outcome, Timestamp};
 
+use crate::host::EPOCH;
 use crate::{Error, Result};
 
 pub(crate) type SharedState = Rc<RefCell<ClientState>>;
@@ -17,6 +18,8 @@ pub(crate) struct ClientState {
     pub(crate) clock: Option<Box<dyn Fn() -> Timestamp>>,
     /// The reason why the rows of a follower cannot be read.
     pub(crate) unready: Option<Error>,
+    /// Publishes a change of an `Everview` to its follower, if it has one. Other programs link no session.
+    pub(crate) on_change: Option<fn(&SharedState)>,
     #[cfg(feature = "backend")]
     pub(crate) session: Option<crate::follow::FollowerSession>,
     /// The live lists of an `Everview` in memory.
@@ -25,12 +28,16 @@ pub(crate) struct ClientState {
 }
 
 impl ClientState {
-    #[allow(clippy::unused_self, reason = "only a feature has followers")]
-    pub(crate) const fn is_follower(&self) -> bool {
-        core::cfg_select! {
-            feature = "backend" => { self.session.is_some() }
-            _ => { false }
+    /// Runs a task. A follower's engine then shows its rows again. Any other stays where it is, for the next read.
+    pub(crate) fn keeping_playhead<T>(&mut self, task: impl FnOnce(&mut Self) -> T) -> T {
+        #[cfg(feature = "backend")]
+        let before = self.engine.position();
+        let result = task(self);
+        #[cfg(feature = "backend")]
+        if let Some(session) = &self.session {
+            session.playhead.restore(&mut self.engine, before);
         }
+        result
     }
 
     #[cfg(feature = "backend")]
@@ -40,6 +47,12 @@ impl ClientState {
             self.engine.seek(self.engine.head());
             list.refresh(Ok(&mut self.engine));
         }
+    }
+
+    /// Decides a command of a log in memory, and appends its events.
+    pub(crate) fn dispatch(&mut self, command: &Command) -> Result<Outcome> {
+        let now = self.now()?;
+        Ok(self.bus.dispatch_checked(&mut self.engine, EPOCH, now, command)?)
     }
 
     pub(crate) fn now(&self) -> Result<Timestamp> {

@@ -411,6 +411,7 @@ impl CommandBus {
     /// assert_eq!(copy.into_events().len(), 1);
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(hidden)]
     pub fn decide(
         &self,
         log: &mut dyn EventStore,
@@ -456,7 +457,7 @@ impl core::fmt::Debug for CommandBus {
 /// Returns true if an event with this id was caused by the command with this idempotency key.
 ///
 /// ```
-/// use everview_core::command::is_event_of;
+/// use everview::command::is_event_of;
 ///
 /// assert!(is_event_of("order-1-0", "command/order-1-0/2"));
 /// assert!(!is_event_of("order-1", "command/order-1-0/2"));

@@ -27,6 +27,11 @@ pub struct Definitions {
 }
 
 impl Definitions {
+    /// Returns true if there are no views, indexes or upcasters.
+    pub const fn is_empty(&self) -> bool {
+        self.views.is_empty() && self.indexes.is_empty() && self.upcasters.is_empty()
+    }
+
     /// Returns the view with this name.
     pub fn view(&self, name: &str) -> Option<&ViewDefinition> {
         self.views.iter().find(|(known, _)| known == name).map(|(_, view)| view)

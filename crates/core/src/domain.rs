@@ -69,6 +69,12 @@ impl Domain {
         Self { definitions: Some(Box::new(file)), ..self }
     }
 
+    /// Returns true if it has [definitions](Self::definitions).
+    #[doc(hidden)]
+    pub const fn has_definitions(&self) -> bool {
+        self.definitions.is_some()
+    }
+
     /// Moves its definitions out.
     #[doc(hidden)]
     pub fn take_definitions(&mut self) -> Option<Box<dyn DefinitionsFile>> {

@@ -84,7 +84,7 @@ pub enum Mode {
 /// The settings of a node in a cluster, for `Server::shared_log`.
 ///
 /// ```
-/// use everview_node::{Mode, SharedLog};
+/// use everview::server::{Mode, SharedLog};
 ///
 /// let log = SharedLog::new("nats://localhost:4222").name("A").mode(Mode::ActivePassive);
 /// ```

@@ -16,7 +16,7 @@
 //! code.
 //!
 //! ```
-//! let definitions = everview_sync::definitions::parse(
+//! let definitions = everview::definitions::parse(
 //!     r#"
 //!     [views.orders]
 //!     key = "subject"
@@ -146,7 +146,7 @@ pub fn app_of(text: &str) -> Option<String> {
 /// and are merged into one in JSON, which becomes a single line.
 ///
 /// ```
-/// use everview_sync::definitions::with_toml;
+/// use everview::definitions::with_toml;
 ///
 /// let both = with_toml(r#"{ "views": { "a": { "key": ["id"] } } }"#, "views.b.sql = 'SELECT 1'");
 /// assert_eq!(both, r#"{"views":{"a":{"key":["id"]},"b":{"sql":"SELECT 1"}}}"#);

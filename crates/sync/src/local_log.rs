@@ -114,6 +114,11 @@ impl LocalLog {
         })
     }
 
+    /// Sets the release, for a host that learns it only from the storage. No record may have been applied yet.
+    pub const fn set_release(&mut self, release: Option<u32>) {
+        self.release = release;
+    }
+
     /// Returns the number of the last record that was applied, or 0.
     pub const fn last(&self) -> u32 {
         self.last

@@ -295,3 +295,42 @@ fn a_saved_and_restored_log_keeps_its_senders_and_other_attributes() {
         }
     }
 }
+
+#[test]
+fn a_second_domain_with_definitions_is_refused_whole() {
+    for mut bank in banks() {
+        let counts = Projection::new().on_event(Account::evolve);
+        let second = Domain::new()
+            .project("counts", counts)
+            .definitions(Toml("views.one.sql = 'SELECT 1 AS n'"));
+
+        assert_eq!(bank.add_domain(second), Err(Error::SecondDefinitions));
+        assert_eq!(
+            ["sums", "counts", "one"].map(|name| bank.view(name).is_ok()),
+            [true, false, false]
+        );
+    }
+}
+
+#[test]
+fn a_parameter_is_bound_in_conditions_and_their_subqueries() {
+    for bank in banks() {
+        for name in ["O'Neil", ":name", "zoe"] {
+            bank.dispatch(book(name, 1)).unwrap();
+        }
+        let names = |selection: everview::Selection| {
+            let bound =
+                selection.bind("name", &Value::text("O'Neil")).bind("other", &Value::text(":name"));
+            let found = bank.ask(move |engine| engine.find(&bound, None)).unwrap().unwrap();
+            Vec::from_iter(found.keys.iter().map(|key| key[0].to_string()))
+        };
+        let sums = || everview::Selection::new("sums");
+
+        assert_eq!(names(sums().filter("subject = :name")), ["O'Neil"]);
+        assert_eq!(names(sums().filter("subject <> :name").filter("subject <> :other")), ["zoe"]);
+        assert_eq!(
+            names(sums().filter("subject IN (SELECT subject FROM sums WHERE subject = :other)")),
+            [":name"]
+        );
+    }
+}

@@ -11,6 +11,7 @@ use everview_core::{
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+use super::Live;
 use crate::{Error, Result};
 
 /// The rows of a live query.
@@ -130,6 +131,14 @@ pub(super) struct TypedList<T> {
     /// A row that is no `T` keeps its place, since later edits count it.
     rows: Vec<Result<LiveRow<T>, RowError>>,
     reader: watch::Sender<LiveRows<T>>,
+}
+
+/// Returns a list that has not been filled yet, and the value through which it is read.
+pub(crate) fn typed_list<T: DeserializeOwned + Send + Sync + 'static>(
+    selection: Selection,
+) -> (BoxedList, Live<LiveRows<T>>) {
+    let (sender, receiver) = watch::channel(LiveRows::default());
+    (Box::new(TypedList::new(selection, sender)), Live(receiver))
 }
 
 impl<T: DeserializeOwned> TypedList<T> {

@@ -1,62 +1,23 @@
-//! The live values of an `Everview`, which has a log of its own.
+//! The follower of an `Everview`, through which a page reads that log.
 
-use everview_core::{Position, Selection};
-use serde::de::DeserializeOwned;
-use tokio::sync::watch;
-
-use super::list::TypedList;
-use super::{Live, LiveRows};
-use crate::Everview;
-use crate::host::{Host as _, on_host};
+use super::{Follower, FollowerSession};
+use crate::handle::Handle;
+use crate::host::AnyHost;
+use crate::{Everview, Result};
 
 impl Everview {
-    /// Returns the rows of a selection at a position, or else always the latest ones.
-    pub(crate) fn live_at<T: DeserializeOwned + Send + Sync + 'static>(
-        &self,
-        at: Option<Position>,
-        selection: Selection,
-    ) -> Live<LiveRows<T>> {
-        let (sender, receiver) = watch::channel(LiveRows::default());
-        on_host!(self.watch(at, Box::new(TypedList::new(selection, sender))));
-        Live(receiver)
-    }
-}
-
-#[cfg(feature = "leptos")]
-mod connection {
-    use everview_core::Engine;
-    use tokio::sync::watch;
-
-    use crate::follow::list::AnyList;
-    use crate::follow::{Connection, Live, Status};
-    use crate::host::{Host as _, on_host};
-    use crate::{Everview, Result, notices};
-
-    impl Everview {
-        /// Returns the state of the log as that of a connection, which is live from the start.
-        pub(crate) fn live_connection(&self) -> Live<Connection> {
-            let (sender, receiver) = watch::channel(Connection::default());
-            on_host!(self.watch(None, Box::new(ConnectionWatch(sender))));
-            Live(receiver)
-        }
-    }
-
-    struct ConnectionWatch(watch::Sender<Connection>);
-
-    impl AnyList for ConnectionWatch {
-        fn refresh(&mut self, engine: Result<&mut Engine>) {
-            self.0.send_modify(|now| match engine {
-                Ok(engine) => {
-                    (now.status, now.is_ready) = (Status::Live, true);
-                    (now.position, now.head) = (engine.head(), engine.head());
-                    now.notices = notices::of_rows(engine).collect();
-                }
-                Err(error) => now.close(error),
-            });
-        }
-
-        fn has_reader(&self) -> bool {
-            !self.0.is_closed()
-        }
+    /// Returns a follower with a playhead of its own. The clones of the log go on reading and writing.
+    pub(crate) fn into_follower(self) -> Result<Follower> {
+        let handle: Handle = match self.host {
+            AnyHost::Memory(host) => host.handle,
+            #[cfg(all(feature = "node", not(target_family = "wasm")))]
+            AnyHost::Node(_) => {
+                return Err(super::settings::invalid(
+                    "expected `Everview::in_memory()`, found a log with a node",
+                ));
+            }
+        };
+        let connection = handle.run(FollowerSession::start_in_memory)?;
+        Ok(Follower::new(handle, connection))
     }
 }

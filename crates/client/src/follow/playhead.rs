@@ -50,6 +50,11 @@ impl Playhead {
         }
     }
 
+    /// Takes the engine back from another reader or writer, before which it was at a position.
+    pub(crate) fn restore(&self, engine: &mut Engine, before: Position) {
+        engine.seek(if self.is_live() { engine.head() } else { before });
+    }
+
     /// Returns true while a dashboard holds the rows in the past.
     pub(crate) fn is_held(&self) -> bool {
         self.placement == Placement::Held

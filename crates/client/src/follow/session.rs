@@ -16,7 +16,7 @@ use std::rc::{Rc, Weak};
 use everview_core::command::Outbox;
 use everview_core::{Engine, Position, Timestamp};
 use everview_driver::{Driver, now};
-use everview_sync::client::{Ahead, ClientInput, Predictions};
+use everview_sync::client::{Ahead, ClientInput, Predictions, Status};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 #[cfg(not(target_family = "wasm"))]
@@ -35,10 +35,10 @@ use crate::state::{ClientState, SharedState};
 use crate::{Error, Result, notices};
 pub(super) use kept_events::{KeptEvents, StartKeeping};
 pub(super) use local::{Edit, LocalSource, StartLocal};
-pub(super) use remote::DefineServerViews;
-use remote::RemoteSource;
 #[cfg(feature = "follow")]
-pub(super) use remote::define_server_views;
+pub(super) use remote::NODE_CODE;
+pub(super) use remote::NodeCode;
+use remote::RemoteSource;
 
 /// The state does not belong to the tasks of its session, so that it ends with the last follower.
 pub(super) type WeakState = Weak<RefCell<ClientState>>;
@@ -46,6 +46,12 @@ pub(super) type WeakState = Weak<RefCell<ClientState>>;
 enum Source {
     Remote(RemoteSource),
     Local(Box<LocalSource>),
+    /// The log of an `Everview` in memory, which decides each command at once.
+    #[cfg_attr(
+        not(feature = "leptos"),
+        expect(dead_code, reason = "only `provide_everview` follows one")
+    )]
+    Memory,
 }
 
 /// The time for which `ready` waits while there is a problem, in milliseconds.
@@ -97,8 +103,7 @@ impl FollowerSession {
             (None, Some(own)) => own.define(&mut state.engine).map_err(Box::new)?,
             (None, None) => {}
         }
-        let (connection, receiver) = watch::channel(Connection::default());
-        let connection = Rc::new(connection);
+        let connection = Rc::<watch::Sender<Connection>>::default();
         let user = settings.user.take();
         let place = settings.keep_place()?;
         let is_opening = place.is_some();
@@ -108,17 +113,47 @@ impl FollowerSession {
             let (remote, store) = RemoteSource::start(shared, settings, place, &connection)?;
             (Source::Remote(remote), store)
         };
-        state.session = Some(Self {
+        let receiver = connection.subscribe();
+        let mut session = Self::new(shared, &state.engine, source, connection);
+        session.user = user;
+        session.queue = CommandQueue::new(store);
+        session.is_opening = is_opening;
+        state.session = Some(session);
+        drop(state);
+        Self::update(shared, |_, _| Ok(Live(receiver)))
+    }
+
+    /// Follows the log of an `Everview`, unless a session does so already.
+    #[cfg(feature = "leptos")]
+    pub(super) fn start_in_memory(shared: &SharedState) -> Result<Live<Connection>> {
+        let mut state = shared.borrow_mut();
+        if state.session.is_none() {
+            let mut session = Self::new(shared, &state.engine, Source::Memory, Rc::default());
+            session.has_loaded = true;
+            state.session = Some(session);
+            state.on_change = Some(|shared| publish_or_panic(shared, Self::publish_local));
+        }
+        drop(state);
+        Self::update(shared, |session, _| Ok(Live(session.connection.subscribe())))
+    }
+
+    fn new(
+        shared: &SharedState,
+        engine: &Engine,
+        source: Source,
+        connection: Rc<watch::Sender<Connection>>,
+    ) -> Self {
+        Self {
             source,
-            outbox: Outbox::new(&state.engine),
+            outbox: Outbox::new(engine),
             predictions: Predictions::default(),
-            user,
-            queue: CommandQueue::new(store),
+            user: None,
+            queue: CommandQueue::default(),
             cancelled: Vec::new(),
             finished: Vec::new(),
             unread: list_unread_failures(Rc::downgrade(shared)),
             outdated: Outdated::default(),
-            is_opening,
+            is_opening: false,
             has_loaded: false,
             storage_problem: None,
             last_well: now(),
@@ -130,9 +165,7 @@ impl FollowerSession {
             rejected: watch::Sender::default(),
             #[cfg(all(feature = "devtools", target_family = "wasm"))]
             inspection: inspection::Inspection::default(),
-        });
-        drop(state);
-        Self::update(shared, |_, _| Ok(Live(receiver)))
+        }
     }
 
     /// Makes a change, and publishes its effects to the readers.
@@ -140,8 +173,15 @@ impl FollowerSession {
         shared: &SharedState,
         update: impl FnOnce(&mut Self, &mut Engine) -> Result<T>,
     ) -> Result<T> {
+        Self::update_state(shared, |session, state| update(session, &mut state.engine))
+    }
+
+    fn update_state<T>(
+        shared: &SharedState,
+        update: impl FnOnce(&mut Self, &mut ClientState) -> Result<T>,
+    ) -> Result<T> {
         let driver = with_session(shared, |session, _| session.driver())?;
-        let result = with_session(shared, |session, state| update(session, &mut state.engine));
+        let result = with_session(shared, update);
         match driver {
             Some(driver) => driver.step(ClientInput::Tick),
             None => publish_or_panic(shared, Self::publish_local),
@@ -159,7 +199,7 @@ impl FollowerSession {
     fn driver(&self) -> Option<Rc<Driver>> {
         match &self.source {
             Source::Remote(remote) => Some(Rc::clone(&remote.driver)),
-            Source::Local(_) => None,
+            Source::Local(_) | Source::Memory => None,
         }
     }
 
@@ -193,10 +233,17 @@ impl FollowerSession {
     }
 
     fn publish_local(&mut self, state: &mut ClientState) {
-        let Source::Local(local) = &mut self.source else { return };
-        let mut connection = local.describe(&state.engine, self.has_loaded && self.error.is_none());
+        let is_ready = self.has_loaded && self.error.is_none();
+        let status = if is_ready { Status::Live } else { Status::Reconnecting };
+        let mut connection = Connection { status, is_ready, ..Connection::default() };
+        match &mut self.source {
+            Source::Local(local) => match &self.error {
+                Some(error) => local.end_writes(error),
+                None => local.describe_undo(&state.engine, &mut connection),
+            },
+            _ => self.outbox = Outbox::new(&state.engine),
+        }
         if let Some(error) = self.error.clone() {
-            local.end_writes(&error);
             connection.close(error.clone());
             for id in self.queue.waiting.keys().copied().collect::<Vec<_>>() {
                 self.decide(id.random, Err(error.clone()));

@@ -13,7 +13,6 @@ use super::session::{KeptEvents, LocalSource, StartKeeping, StartLocal};
 use super::storage::RecordStorage;
 use super::{Follower, FollowerSession};
 use crate::handle::Handle;
-use crate::host::{AnyHost, MemoryHost};
 use crate::{Error, Everview, Result};
 
 /// The user of a folder for which `keep` names none.
@@ -30,7 +29,7 @@ pub(super) enum Origin {
         not(feature = "follow"),
         expect(dead_code, reason = "only that feature follows nodes")
     )]
-    Nodes(Vec<String>, super::session::DefineServerViews),
+    Nodes(Vec<String>, &'static super::session::NodeCode),
     Backend(String, Box<dyn AnyBackend>),
     Local(StartLocal),
 }
@@ -73,7 +72,7 @@ impl Everview {
     /// Returns the settings for following the node at a URL.
     #[cfg(feature = "follow")]
     pub fn follow(url: impl Into<String>) -> Follow {
-        Follow::new(Origin::Nodes(vec![url.into()], super::session::define_server_views))
+        Follow::new(Origin::Nodes(vec![url.into()], &super::session::NODE_CODE))
     }
 
     /// Deletes the events that [`keep`](Follow::keep) has stored for a user, as at a logout. A local log is then lost.
@@ -252,8 +251,7 @@ impl Follow {
         }
         let handle = Handle::default();
         let connection = handle.run(|state| FollowerSession::start(state, self))?;
-        let everview = Everview::of_host(AnyHost::Memory(MemoryHost(handle.clone())));
-        Ok(Follower { everview, handle, connection })
+        Ok(Follower::new(handle, connection))
     }
 }
 

@@ -14,13 +14,17 @@ use everview_sync::definitions;
 use super::Host;
 use crate::handle::Handle;
 use crate::state::ClientState;
-use crate::{Result, notices};
+use crate::{Error, Result, notices};
 
 /// A log in memory has one writer for good.
 pub(crate) const EPOCH: Epoch = Epoch::new(1);
 
 #[derive(Clone, Default)]
-pub(crate) struct MemoryHost(pub(crate) Handle);
+pub(crate) struct MemoryHost {
+    pub(crate) handle: Handle,
+    /// True if it reads at the playhead of a follower, and not at the last event.
+    pub(crate) has_follower_playhead: bool,
+}
 
 impl MemoryHost {
     /// Runs a task that may change rows, and then updates the live ones.
@@ -28,10 +32,15 @@ impl MemoryHost {
         &self,
         task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.with(|state| {
-            let result = task(state);
-            #[cfg(feature = "backend")]
-            state.refresh_lists();
+        self.handle.run(|shared| {
+            let result = shared.borrow_mut().keeping_playhead(|state| {
+                let result = task(state);
+                #[cfg(feature = "backend")]
+                state.refresh_lists();
+                result
+            });
+            let publish = shared.borrow().on_change;
+            publish.inspect(|publish| publish(shared));
             result
         })
     }
@@ -40,7 +49,7 @@ impl MemoryHost {
         &self,
         task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.0.run(|state| task(&mut state.borrow_mut()))
+        self.handle.run(|state| state.borrow_mut().keeping_playhead(task))
     }
 }
 
@@ -58,7 +67,12 @@ impl Host for MemoryHost {
     }
 
     fn add_views(&self, domain: Domain) -> Result<()> {
-        self.change(|state| Ok(domain.add_views(&mut state.engine).map_err(Box::new)?))
+        self.change(|state| {
+            if domain.has_definitions() && !state.engine.definitions().is_empty() {
+                return Err(Error::SecondDefinitions);
+            }
+            Ok(domain.add_views(&mut state.engine).map_err(Box::new)?)
+        })
     }
 
     fn add_deciders(
@@ -69,10 +83,7 @@ impl Host for MemoryHost {
     }
 
     fn dispatch(&self, command: Command) -> Result<Outcome> {
-        self.change(move |state| {
-            let now = state.now()?;
-            Ok(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &command)?)
-        })
+        self.change(move |state| state.dispatch(&command))
     }
 
     #[cfg(feature = "backend")]
@@ -92,17 +103,12 @@ impl Host for MemoryHost {
         at: Option<Position>,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
-        self.with(move |state| {
-            // A follower's engine shows its live rows. Any other stays where it is, for the next read.
-            let shown = state.is_follower().then(|| state.engine.position());
-            let ClientState { engine, unready, .. } = state;
+        let has_follower_playhead = self.has_follower_playhead;
+        self.with(move |ClientState { engine, unready, .. }| {
             unready.clone().map_or(Ok(()), Err)?;
-            engine.seek(at.or(shown).unwrap_or(engine.head()));
-            let result = task(engine);
-            if let Some(shown) = shown {
-                engine.seek(shown);
-            }
-            Ok(result)
+            let latest = if has_follower_playhead { engine.position() } else { engine.head() };
+            engine.seek(at.unwrap_or(latest));
+            Ok(task(engine))
         })
     }
 

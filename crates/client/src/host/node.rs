@@ -20,11 +20,18 @@ pub(crate) struct NodeHost {
     /// Own calls update them before they return. A thread does so after the writes of others.
     lists: LiveLists,
     has_thread: Arc<AtomicBool>,
+    /// True once a domain has brought definitions. Those of the program's last run may be replaced.
+    has_domain_definitions: Arc<AtomicBool>,
 }
 
 impl NodeHost {
     pub(crate) fn new(node: EmbeddedNode) -> Self {
-        Self { node, lists: LiveLists::default(), has_thread: Arc::default() }
+        Self {
+            node,
+            lists: LiveLists::default(),
+            has_thread: Arc::default(),
+            has_domain_definitions: Arc::default(),
+        }
     }
 
     /// Returns the result of a change, after the live lists have it.
@@ -56,7 +63,13 @@ impl Host for NodeHost {
     }
 
     fn add_views(&self, domain: Domain) -> Result<()> {
-        Ok(self.changed(self.node.add_views(domain))??)
+        let has_definitions = domain.has_definitions();
+        if has_definitions && self.has_domain_definitions.load(Ordering::Acquire) {
+            return Err(Error::SecondDefinitions);
+        }
+        self.changed(self.node.add_views(domain))??;
+        self.has_domain_definitions.fetch_or(has_definitions, Ordering::AcqRel);
+        Ok(())
     }
 
     fn add_deciders(

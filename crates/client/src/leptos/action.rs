@@ -1,8 +1,8 @@
 //! The action that dispatches commands. A failure is either its value, or among the rejected commands.
 
 use std::cell::RefCell;
-use std::future::{poll_fn, ready};
-use std::pin::{Pin, pin};
+use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -10,8 +10,7 @@ use everview_core::{Command, Outcome};
 use leptos::prelude::{Action, on_cleanup};
 use tokio::sync::watch;
 
-use super::PageSource;
-use crate::follow::Delivery;
+use crate::follow::{Delivery, Follower};
 use crate::{Error, Result};
 
 /// The failure that an action has as its value.
@@ -41,7 +40,7 @@ impl Drop for ShownFailure {
 }
 
 pub(super) fn command_action<T: Send + Sync + 'static>(
-    source: PageSource,
+    follower: Follower,
     convert: fn(Outcome) -> Result<T>,
 ) -> Action<Command, Result<T>> {
     let shown = Rc::new(ShownFailure::default());
@@ -51,11 +50,9 @@ pub(super) fn command_action<T: Send + Sync + 'static>(
     Action::new_local(move |command: &Command| {
         shown.clear();
         let (shown, mut component) = (Rc::clone(&shown), component.clone());
-        let mut delivery: Pin<Box<dyn Future<Output = Result<Delivery>>>> = match &source {
-            PageSource::Follower(follower) => Box::pin(follower.send(command.clone())),
-            PageSource::Own(log, _) => Box::pin(ready(Ok(log.outcome_of(command.clone()).into()))),
-        };
+        let delivery = follower.send(command.clone());
         async move {
+            let mut delivery = pin!(delivery);
             let mut cleanup = pin!(component.changed());
             let delivered = poll_fn(|context| match cleanup.as_mut().poll(context) {
                 Poll::Ready(_) => Poll::Ready(Err(Error::stopped())),

@@ -26,10 +26,6 @@ impl std::fmt::Debug for Undo {
 }
 
 /// Returns [undo](crate::follow::Follower::undo) and redo of a local log, as actions with their signals.
-///
-/// # Panics
-///
-/// Panics without [`provide_follower`](super::provide_follower).
 pub fn use_undo() -> Undo {
     let connection = use_connection();
     let undoing = use_follower();

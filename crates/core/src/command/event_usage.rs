@@ -56,6 +56,14 @@ impl CommandBus {
 }
 
 impl EventUsage {
+    /// Returns the types of events that typed deciders read, sorted.
+    pub fn read_types(&self) -> Vec<&'static str> {
+        let mut types: Vec<_> = self.deciders.iter().flat_map(|it| it.read).copied().collect();
+        types.sort_unstable();
+        types.dedup();
+        types
+    }
+
     /// Returns a sentence for each misfit with the views and the log of an engine. Stored types for which
     /// `is_internal` holds need no reader.
     pub fn notices(&self, engine: &Engine, is_internal: fn(&str) -> bool) -> Vec<String> {

@@ -43,6 +43,7 @@ impl CommandBus {
     /// assert_eq!(bus.needs("PayOrder"), [Need { field: "method", is_number: false }]);
     /// # Ok::<(), everview_core::command::RegisterError>(())
     /// ```
+    #[doc(hidden)]
     pub fn needs(&self, command_type: &str) -> Vec<Need> {
         let mut needs: Vec<Need> = Vec::new();
         let Some(decider) = self.decider(command_type) else { return needs };

@@ -234,7 +234,7 @@ pub(crate) fn may_hold_json(text: &[u8]) -> bool {
 ///
 /// ```
 /// let mut out = String::new();
-/// everview_core::json::quote("a \"b\"\n", &mut out);
+/// everview::values::json::quote("a \"b\"\n", &mut out);
 /// assert_eq!(out, r#""a \"b\"\n""#);
 /// ```
 pub fn quote(text: &str, out: &mut String) {

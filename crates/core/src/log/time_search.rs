@@ -96,12 +96,14 @@ impl Log {
     /// Returns `None` if the log begins after a snapshot, and the time is before its first event.
     ///
     /// ```
-    /// use everview_core::{Engine, Format, Mapping, Position, Reader};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::{NewEvent, Position};
     ///
-    /// let mapping = Mapping { time: Some("at".into()), ..Mapping::default() };
     /// let mut engine = Engine::default();
-    /// let mut reader = Reader::new(Format::Csv, &mapping, "/in", engine.limits())?;
-    /// engine.read(&mut reader, b"at,what\n2026-01-01,a\n2026-01-09,b\n2026-01-02,c\n");
+    /// for day in ["2026-01-01", "2026-01-09", "2026-01-02"] {
+    ///     let json = format!(r#"{{"specversion":"1.0","source":"/in","id":"{day}","type":"Opened"}}"#);
+    ///     engine.append(Epoch::new(1), &NewEvent::from_json(&json)?.at(day.parse()?))?;
+    /// }
     /// let at = engine.log().at_time("2026-01-05".parse()?).unwrap();
     /// assert_eq!((at.position, at.left_out), (Position::new(1), 1));
     /// engine.seek(at.position);

@@ -155,3 +155,54 @@ fn a_log_that_is_forgotten_takes_no_more_writes() {
         "a native program has no default folder"
     );
 }
+
+/// The next release of the theatre, which can also hold a seat.
+mod with_holds {
+    use everview::prelude::*;
+
+    #[derive(Serialize, Deserialize, Message)]
+    pub(super) struct Hold;
+
+    #[derive(Serialize, Deserialize, Message)]
+    pub(super) struct Held;
+
+    #[derive(Default)]
+    pub(super) struct Holding;
+
+    impl Aggregate for Holding {
+        type Command = Hold;
+        type Event = Held;
+
+        fn evolve(&mut self, _: Held) {}
+
+        fn decide(&self, _: Hold, _: &Context<'_>) -> Decided<Held> {
+            Ok(vec![Held])
+        }
+    }
+}
+
+#[test]
+fn an_old_program_decides_nothing_in_a_stream_with_an_unknown_event_of_a_later_release() {
+    let folder = TempDir::new().unwrap();
+    let old = open(&folder);
+    let domain = seats::domain().register(with_holds::Holding::decider());
+    let new = Everview::local().keep_in(folder.path()).domain(domain).start().unwrap();
+    wait(new.dispatch(Command::new("A1", &with_holds::Hold))).unwrap();
+    wait(new.dispatch(book("A2", "ann"))).unwrap();
+
+    let outdated = Err(Error::StreamOutdated { stream: "A1".into(), event_type: "Held".into() });
+    assert_eq!(wait(old.dispatch(book("A1", "bob"))), outdated);
+    assert_eq!(wait(open(&folder).dispatch(book("A1", "bob"))), outdated, "after a rollback");
+    let taken = Err(Error::Rejected("A2 is taken by ann.".into()));
+    assert_eq!(wait(old.dispatch(book("A2", "bob"))), taken, "it knows the events of this seat");
+}
+
+#[test]
+fn a_type_of_event_that_a_later_release_has_dropped_blocks_no_stream() {
+    let folder = TempDir::new().unwrap();
+    let domain = seats::domain().register(with_holds::Holding::decider());
+    let first = Everview::local().keep_in(folder.path()).domain(domain).start().unwrap();
+    wait(first.dispatch(Command::new("A1", &with_holds::Hold))).unwrap();
+
+    assert_eq!(wait(open(&folder).dispatch(book("A1", "bob"))), Ok(vec![Position::new(2)]));
+}

@@ -13,6 +13,9 @@ enum Backing {
     Stored(Box<EncryptedStore>, Announcements),
 }
 
+/// The beginning of the names of the releases' digests.
+const RELEASES: &str = "releases.";
+
 /// With leading zeros, names sort like numbers.
 fn record_name(number: u32) -> String {
     format!("{LOG}{number:012}")
@@ -33,6 +36,26 @@ impl LogStore {
     /// Returns the store, if other tabs may write to it too.
     pub(in crate::follow) fn shared(&self) -> Option<&EncryptedStore> {
         if let Backing::Stored(store, _) = &self.0 { Some(store) } else { None }
+    }
+
+    /// Returns the number of the release with some rules. One that opens the log for the first time gets the next.
+    pub(in crate::follow) async fn release_number(&self, rules: &str) -> io::Result<Option<u32>> {
+        let Some(store) = self.shared() else { return Ok(None) };
+        let digest = name_of(rules.as_bytes()).await?;
+        let number = |name: &String| name.strip_prefix(RELEASES)?.parse::<u32>().ok();
+        loop {
+            let names = store.names(RELEASES).await?;
+            let digests = store.get(&names).await?;
+            if let Some(own) = digests.iter().position(|it| it.text() == Some(&digest)) {
+                return Ok(number(&names[own]));
+            }
+            let next = names.iter().filter_map(number).max().unwrap_or(0) + 1;
+            let record = (format!("{RELEASES}{next:012}"), digest.clone().into_bytes());
+            // A full storage must still open. The release counts as the latest then, as it would anyway.
+            if store.create(&[record]).await.is_err() {
+                return Ok(Some(next));
+            }
+        }
     }
 
     /// Returns the numbers of all stored records, in order.

@@ -1,6 +1,6 @@
 //! Submits queued commands to the client, predicts them, and returns their outcomes to the callers.
 
-use everview_core::{Command, Engine};
+use everview_core::Command;
 use everview_driver::now;
 use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase, check_key};
 use tokio::sync::oneshot;
@@ -11,7 +11,7 @@ use crate::follow::owner::login_fingerprint;
 use crate::follow::panic::catch_panic;
 use crate::follow::queue::{CommandResult, QueuedCommand};
 use crate::follow::store::CommandId;
-use crate::state::ClientState;
+use crate::state::{ClientState, SharedState};
 use crate::{Error, Result};
 
 /// The maximum number of bytes of a command's stream and type. A node refuses a longer URL before
@@ -19,12 +19,27 @@ use crate::{Error, Result};
 const MAX_STREAM_BYTES: usize = 10_000;
 
 impl FollowerSession {
-    pub(in crate::follow) fn dispatch(
-        &mut self,
-        engine: &Engine,
-        mut command: Command,
+    pub(in crate::follow) fn send(
+        shared: &SharedState,
+        command: Command,
     ) -> Result<oneshot::Receiver<Delivery>> {
-        self.playhead.require_unheld(engine)?;
+        Self::update_state(shared, |session, state| {
+            session.playhead.require_unheld(&state.engine)?;
+            if !matches!(session.source, Source::Memory) {
+                return session.enqueue(command);
+            }
+            session.error.clone().map_or(Ok(()), Err)?;
+            let shown = state.engine.position();
+            let outcome = state.dispatch(&command);
+            state.refresh_lists();
+            session.playhead.restore(&mut state.engine, shown);
+            let (caller, receiver) = oneshot::channel();
+            drop(caller.send(outcome.into()));
+            Ok(receiver)
+        })
+    }
+
+    fn enqueue(&mut self, mut command: Command) -> Result<oneshot::Receiver<Delivery>> {
         if let Some((name, _)) = command.metadata.pop() {
             return Err(Error::Metadata(name));
         }
@@ -45,6 +60,7 @@ impl FollowerSession {
         match &mut self.source {
             Source::Remote(remote) => remote.driver.note_use(),
             Source::Local(local) => local.queue_command(id),
+            Source::Memory => {}
         }
         Ok(receiver)
     }

@@ -8,7 +8,6 @@ mod writer;
 use std::collections::VecDeque;
 
 use everview_core::{Engine, Format, Limits, Mapping, Position, Reader};
-use everview_sync::client::Status;
 use everview_sync::local_log::{
     DraftError, Input, InputKind, LocalLog, UNNAMED_INPUT, event_lines,
 };
@@ -86,14 +85,9 @@ impl LocalSource {
         self.wake.send_replace(());
     }
 
-    pub(super) fn describe(&self, engine: &Engine, is_ready: bool) -> Connection {
-        Connection {
-            status: if is_ready { Status::Live } else { Status::Reconnecting },
-            is_ready,
-            can_undo: is_ready && self.log.can_undo(engine.log()),
-            can_redo: is_ready && !self.log.next_redo().is_empty(),
-            ..Connection::default()
-        }
+    pub(super) fn describe_undo(&self, engine: &Engine, connection: &mut Connection) {
+        connection.can_undo = connection.is_ready && self.log.can_undo(engine.log());
+        connection.can_redo = connection.is_ready && !self.log.next_redo().is_empty();
     }
 
     /// Fails all edits that wait, and forgets the commands.
@@ -123,7 +117,7 @@ impl FollowerSession {
         self.error.clone().map_or(Ok(()), Err)?;
         let Source::Local(local) = &mut self.source else {
             return Err(invalid(
-                "expected `Everview::local` for undo, redo and import, found a backend or a node",
+                "expected `Everview::local` for undo, redo and import, found another log",
             ));
         };
         let (caller, result) = oneshot::channel();

@@ -2,7 +2,7 @@
 
 use std::rc::{Rc, Weak};
 
-use everview_core::{Digest, Engine, Position};
+use everview_core::{Digest, Engine, Position, Timestamp};
 use everview_driver::{Driver, Listener, now};
 use everview_sync::client::{
     Client, ClientInput, ClientOutput, Phase, Predictions, Status, Target,
@@ -20,10 +20,19 @@ use crate::follow::{Connection, Follow, Outdated};
 use crate::state::{ClientState, SharedState};
 use crate::{Error, Result};
 
-/// Gives an engine the definitions of a node, and notes the views that are outdated here. Only a program that follows
-/// nodes links it, and with it TOML and SQL.
-pub(in crate::follow) type DefineServerViews =
-    fn(&mut Engine, &str, &mut Vec<String>) -> Result<()>;
+/// The functions that only a program that follows nodes links, and with them TOML and SQL.
+#[derive(Debug)]
+pub(in crate::follow) struct NodeCode {
+    new_client: fn(Target, u64, Timestamp) -> Client,
+    define: DefineServerViews,
+}
+
+/// Gives an engine the definitions of a node, and notes the views that are outdated here.
+type DefineServerViews = fn(&mut Engine, &str, &mut Vec<String>) -> Result<()>;
+
+#[cfg(feature = "follow")]
+pub(in crate::follow) static NODE_CODE: NodeCode =
+    NodeCode { new_client: Client::new, define: define_server_views };
 
 pub(super) struct RemoteSource {
     pub(super) driver: Rc<Driver>,
@@ -75,13 +84,17 @@ impl RemoteSource {
                 };
                 (url(&name), store, Box::new(new_client))
             }
-            Origin::Nodes(mut urls, own) => {
-                define = Some(own);
+            Origin::Nodes(mut urls, code) => {
+                define = Some(code.define);
                 urls.extend(further_nodes);
                 let store = storage.map(|it| CommandStore::new(it, &urls, None));
                 let mut target = Target::nodes(urls.clone());
                 target.has_views = has_views;
-                (urls.join(" "), store, Box::new(move || Client::new(target.clone(), seed, now())))
+                (
+                    urls.join(" "),
+                    store,
+                    Box::new(move || (code.new_client)(target.clone(), seed, now())),
+                )
             }
             Origin::Local(_) => return Err(Error::stopped()),
         };
@@ -122,11 +135,7 @@ impl RemoteSource {
 }
 
 #[cfg(feature = "follow")]
-pub(in crate::follow) fn define_server_views(
-    engine: &mut Engine,
-    text: &str,
-    outdated: &mut Vec<String>,
-) -> Result<()> {
+fn define_server_views(engine: &mut Engine, text: &str, outdated: &mut Vec<String>) -> Result<()> {
     let definitions = everview_sync::definitions::parse(text)?;
     engine.expect_server_views(&definitions);
     outdated.clear();

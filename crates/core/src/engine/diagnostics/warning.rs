@@ -113,7 +113,7 @@ impl Engine {
     /// Returns the warnings about all views. [`Engine::unmatched`] has misspelt names.
     ///
     /// ```
-    /// for warning in everview_core::Engine::default().warnings() {
+    /// for warning in everview::engine::Engine::default().warnings() {
     ///     eprintln!("{warning}");
     /// }
     /// ```

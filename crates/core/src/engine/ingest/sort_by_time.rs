@@ -13,12 +13,14 @@ impl Engine {
     /// Only the events that are kept are sorted: those after [`Log::base`](crate::Log::base).
     ///
     /// ```
-    /// use everview_core::{Engine, Format, Mapping, Reader};
+    /// use everview::engine::{Engine, Epoch};
+    /// use everview::NewEvent;
     ///
-    /// let mapping = Mapping { time: Some("at".into()), ..Mapping::default() };
     /// let mut engine = Engine::default();
-    /// let mut reader = Reader::new(Format::Csv, &mapping, "/in", engine.limits())?;
-    /// engine.read(&mut reader, b"at,what\n2026-01-02,paid\n2026-01-01,placed\n");
+    /// for day in ["2026-01-02", "2026-01-01"] {
+    ///     let json = format!(r#"{{"specversion":"1.0","source":"/in","id":"{day}","type":"Opened"}}"#);
+    ///     engine.append(Epoch::new(1), &NewEvent::from_json(&json)?.at(day.parse()?))?;
+    /// }
     /// assert_eq!(engine.log().out_of_order().unwrap().events, 1);
     /// engine.order_by_time()?;
     /// assert_eq!(engine.log().out_of_order(), None);

@@ -31,7 +31,7 @@ const SECOND: i64 = 1_000_000;
 /// A time zone of the IANA database, as views know it.
 ///
 /// ```
-/// let berlin = everview_core::TimeZone::named("Europe/Berlin").unwrap();
+/// let berlin = everview::values::TimeZone::named("Europe/Berlin").unwrap();
 /// let moment = "2026-07-01T22:30:00Z".parse()?;
 /// assert_eq!(berlin.local(moment), "2026-07-02T00:30:00Z".parse()?);
 /// assert_eq!(berlin.first_moment(berlin.local(moment)), moment);

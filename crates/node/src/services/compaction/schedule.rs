@@ -14,7 +14,7 @@ const START_DELAY: Duration = Duration::from_mins(1);
 ///
 /// ```
 /// use std::time::Duration;
-/// use everview_node::CompactionSchedule;
+/// use everview::server::CompactionSchedule;
 ///
 /// let ninety_days = Duration::from_hours(90 * 24);
 /// let schedule = CompactionSchedule::new(ninety_days).drop_streams("ticket-*").archives(2);

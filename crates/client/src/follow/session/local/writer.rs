@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::pin::pin;
 
 use everview_core::command::Outbox;
-use everview_core::{Outcome, Position};
+use everview_core::{CommandBus, Engine, Event, Outcome, Position};
 use everview_driver::sleep;
-use everview_sync::local_log::event_lines;
+use everview_sync::local_log::{Author, LocalLog, event_lines};
 use futures_util::future::select;
 use tokio::sync::watch;
 
@@ -88,6 +88,10 @@ impl LogWriter {
 
     /// Reads the cache, and the records after it.
     async fn load(&mut self) -> Result<()> {
+        // Only the types of events tell Rust's releases apart, and only a new type goes unnoticed otherwise.
+        let rules = self.with(|_, state| state.bus.event_usage().read_types().join("\n"))?;
+        let release = self.store.release_number(&rules).await.map_err(Error::of_storage)?;
+        self.with(|local, _| local.log.set_release(release))?;
         // A failure of the cache loses nothing.
         if let Some(store) = self.store.shared()
             && let Ok((cache, stored)) = EventCache::load(store, CACHE_NAME).await
@@ -261,6 +265,27 @@ impl LogWriter {
     }
 }
 
+/// Fails if a later release has written a type of event to a stream that nothing here names. A decider would skip it.
+fn require_known_stream(
+    log: &LocalLog,
+    engine: &Engine,
+    bus: &CommandBus,
+    stream: &str,
+) -> Result<()> {
+    if log.later_after().is_none() {
+        return Ok(());
+    }
+    let known = bus.event_usage().read_types();
+    let is_unknown = |event: &Event<'_>| {
+        !known.contains(&event.event_type) && !engine.names_type(event.event_type)
+    };
+    let later =
+        engine.log().stream_positions(stream).filter(|at| log.author_at(*at) == Author::Later);
+    later.filter_map(|at| engine.log().get(at)).find(is_unknown).map_or(Ok(()), |event| {
+        Err(Error::StreamOutdated { stream: stream.into(), event_type: event.event_type.into() })
+    })
+}
+
 type EditResult = (tokio::sync::oneshot::Sender<Result<u64>>, Result<u64>);
 
 impl FollowerSession {
@@ -291,16 +316,12 @@ impl FollowerSession {
                         command
                             .metadata
                             .extend(self.user.clone().map(|user| ("identity".into(), user)));
-                        let drafted = log.draft_command(
-                            engine,
-                            bus,
-                            (command, None),
-                            queued.record.time,
-                            &critical,
-                        );
-                        drafted
-                            .map(|(record, outcome)| (record, Written::Command(outcome)))
-                            .map_err(Error::from)
+                        let time = queued.record.time;
+                        require_known_stream(log, engine, bus, &command.stream).and_then(|()| {
+                            let (record, outcome) =
+                                log.draft_command(engine, bus, (command, None), time, &critical)?;
+                            Ok((record, Written::Command(outcome)))
+                        })
                     }
                 },
                 LocalWrite::Edit(..) if !drafts.is_empty() => break,
