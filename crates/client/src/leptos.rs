@@ -63,11 +63,7 @@ pub fn use_seek() -> impl Fn(Position) + Copy + Send + Sync + 'static {
     move |position| {
         let Some(follower) = follower.try_get_value() else { return };
         // It fails only after a panic, which the connection reports.
-        drop(if position < follower.head() {
-            follower.seek(position)
-        } else {
-            follower.seek_live()
-        });
+        drop(follower.change(move |session, engine| session.playhead.drag(engine, position)));
     }
 }
 

@@ -16,6 +16,7 @@ fn the_first_program_has_at_most_35_lines_and_is_in_the_readme() {
 #[test]
 fn code_that_needs_a_browser_is_that_of_the_example() {
     let sources = [
+        include_str!("../../../examples/pantry/domain/src/lib.rs"),
         include_str!("../../../examples/pantry/page/src/main.rs"),
         include_str!("../../../examples/pantry/page/src/backend.rs"),
         include_str!("../../../examples/pantry/page/src/stored.rs"),

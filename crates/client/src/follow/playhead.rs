@@ -13,6 +13,12 @@ enum Placement {
     Live,
     /// The program has moved it, and its commands go to the present.
     Sought,
+    /// A slider of the page has moved it. Unlike after a seek, the rows are live again at the last event.
+    #[cfg_attr(
+        not(any(feature = "leptos", test)),
+        expect(dead_code, reason = "only `use_seek` drags")
+    )]
+    Dragged,
     /// A dashboard holds it in the past.
     Held,
 }
@@ -40,9 +46,16 @@ impl Playhead {
         }
     }
 
-    /// Takes live rows to the last event. A hold ends once no later event is left, as after a rejection.
+    /// Makes a move of the page's slider.
+    #[cfg(any(feature = "leptos", test))]
+    pub(crate) fn drag(&mut self, engine: &mut Engine, position: Position) {
+        self.seek(engine, Some(position));
+        self.placement = Placement::Dragged;
+    }
+
+    /// Takes live rows to the last event. A hold or a drag ends once no later event is left, as after an undo.
     pub(super) fn settle(&mut self, engine: &mut Engine) {
-        if self.is_held() && engine.position() == engine.head() {
+        if self.placement != Placement::Sought && engine.position() == engine.head() {
             self.placement = Placement::Live;
         }
         if self.is_live() {

@@ -293,7 +293,10 @@ fn an_unsupported_expression_is_refused_by_name_and_place() {
             "tumble(t, '1 month')",
             "expected a length of time such as '5 minutes' or '1 hour 30 seconds', found '1 month' at byte 10",
         ),
-        ("n ? 1", "`?` is not supported at byte 2; a view has no parameters, so write the value"),
+        (
+            "n ? 1",
+            "`?` is not supported at byte 2; a query has parameters by name, such as :id, and a view has none",
+        ),
         (
             "1234567890123456789012345678901234567891",
             "the number 1234567890123456789012345678901234567891 is beyond 38 digits, 18 of them after the point at byte 0",

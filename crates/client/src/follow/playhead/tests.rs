@@ -96,3 +96,16 @@ fn a_hold_ends_when_the_later_events_are_taken_back() {
     assert_eq!(page.write(), Ok(()));
     assert_eq!(page.position(), 3);
 }
+
+#[test]
+fn a_dragged_playhead_is_live_once_the_later_events_are_undone() {
+    let mut page = Page::with_events(3);
+    page.playhead.drag(&mut page.engine, Position::new(2));
+    page.append(3);
+    assert_eq!(page.position(), 2);
+
+    page.engine.rewind(Position::new(1));
+    page.playhead.settle(&mut page.engine);
+    page.append(4);
+    assert_eq!((page.position(), page.engine.head().get()), (2, 2));
+}

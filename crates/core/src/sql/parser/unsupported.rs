@@ -76,8 +76,8 @@ const SIGNS: &str = "\
 ^: write a product
 !: write NOT
 @: write the value of a parameter, or ->> for a part of JSON
-? $: a view has no parameters, so write the value
-:: write the value of a parameter, substr for a slice, or a comma in json_object
+? $: a query has parameters by name, such as :id, and a view has none
+:: bind a value to this parameter, or write substr for a slice, or a comma in json_object
 #: write -- before a comment, and ->> '$.a.b' for a path
 {: write json_object('name', value, …)";
 
