@@ -24,6 +24,7 @@ pub(super) fn node(gate: &mut Gate) -> Result<()> {
 
 /// Checks a module with only commands and a projector, and a page without SQL. Each is built alone, so that it gets no features of others.
 pub(super) fn small(gate: &mut Gate) -> Result<()> {
+    tool::require(&[])?;
     let selection = "--package everview-small --target wasm32-unknown-unknown --profile small";
     shell::run(&mut shell::cargo(&format!("build {selection}")))?;
     let module = project::target("wasm32-unknown-unknown/small/everview_small.wasm");
