@@ -62,7 +62,7 @@ pub use diagnostics::stale::StreamReader;
 pub use diagnostics::unmatched_names::Unmatched;
 pub use diagnostics::warning::{Warning, WarningKind};
 use fold::event_types::EventTypes;
-use fold::interpreter::{INTERPRETER, SqlInterpreter};
+use fold::interpreter::{DATAFLOW, DataflowCode, INTERPRETER, SqlInterpreter};
 use fold::quarantine::Quarantine;
 pub use fold::quarantine::Quarantined;
 use fold::retention::RetentionSweep;
@@ -198,6 +198,8 @@ pub(crate) struct ViewSet {
     absent: Vec<String>,
     /// None if all views are written in Rust.
     interpreter: Option<&'static SqlInterpreter>,
+    /// None until a `SELECT` may be compiled.
+    dataflow: Option<&'static DataflowCode>,
     /// The paths in the data that the declared views use.
     paths: PathTree,
     /// The batch of events that is being folded.
@@ -267,7 +269,7 @@ enum FoldStrategy {
     Query {
         sources: Vec<usize>,
         query: Box<Dataflow>,
-        interpreter: &'static SqlInterpreter,
+        code: &'static DataflowCode,
     },
     /// The copy of a view that a `SELECT` outside of the definitions reads.
     Copied(Rc<CopiedShape>),

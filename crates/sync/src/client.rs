@@ -160,6 +160,7 @@ pub struct Client {
 #[derive(Debug)]
 struct NodeCode {
     step: fn(&mut Client),
+    step_link: fn(&mut Client, crate::wire::LinkInput<'_>),
     restore: fn(&mut Client, &mut Engine) -> bool,
     compare: fn(&mut Client, &Engine),
     parse_definitions: fn(&str) -> Option<Definitions>,
@@ -167,6 +168,7 @@ struct NodeCode {
 
 static NODE_CODE: NodeCode = NodeCode {
     step: Client::call_nodes,
+    step_link: Client::step_node_link,
     restore: Client::restore,
     compare: Client::compare_with_node,
     parse_definitions: |text| crate::definitions::parse(text).ok(),

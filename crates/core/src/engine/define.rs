@@ -214,6 +214,7 @@ impl ViewSet {
         definitions: &Definitions,
         rust_code: &RustCode,
     ) -> Result<(), DefineError> {
+        self.interpreter = Some(&super::INTERPRETER);
         let in_rust = rust_code.upcasters.iter().chain(rust_code.absent_upcasters(definitions));
         let in_rust: Vec<_> = in_rust.cloned().collect();
         self.add_rust_code(rust_code, Upcasters::compile(&definitions.upcasters, &in_rust))?;
@@ -319,7 +320,7 @@ impl ViewSet {
     /// Adds the derived views, each after its sources.
     #[inline(never)]
     pub(super) fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
-        self.interpreter = Some(&super::INTERPRETER);
+        self.dataflow = Some(&super::DATAFLOW);
         let mut waiting = queries
             .iter()
             .map(|&(name, sql)| {
@@ -384,11 +385,8 @@ impl ViewSet {
             query.begin(&mut table, &mut self.dictionary);
             let index = self.all.len();
             self.derived.push(index);
-            let fold = FoldStrategy::Query {
-                sources,
-                query: Box::new(query),
-                interpreter: &super::INTERPRETER,
-            };
+            let fold =
+                FoldStrategy::Query { sources, query: Box::new(query), code: &super::DATAFLOW };
             if inner.len() + 1 == selects.len() {
                 self.add(waiting.name, 0, table, fold)?;
             } else {

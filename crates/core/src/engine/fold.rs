@@ -321,11 +321,11 @@ impl ViewSet {
                 view.table.settle(&self.dictionary);
             }
         }
-        let Some(interpreter) = self.interpreter else { return };
+        let Some(code) = self.dataflow else { return };
         for number in 0..self.derived.len() {
             let index = self.derived[number];
             if is_among(index) && self.all[index].failure.is_none() {
-                if let Some(bytes) = (interpreter.update_derived)(self, index).transpose() {
+                if let Some(bytes) = (code.update_derived)(self, index).transpose() {
                     self.account(index, bytes);
                 }
                 self.all[index].table.settle(&self.dictionary);

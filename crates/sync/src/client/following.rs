@@ -190,7 +190,13 @@ impl Client {
         }
     }
 
-    fn step_link(&mut self, mut input: LinkInput<'_>) {
+    fn step_link(&mut self, input: LinkInput<'_>) {
+        if let Some(code) = self.node_code {
+            (code.step_link)(self, input);
+        }
+    }
+
+    pub(super) fn step_node_link(&mut self, mut input: LinkInput<'_>) {
         let now = Timestamp::from_millis(self.now);
         while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
             // The client measures the latency, so it decides how long a node may be silent.

@@ -225,7 +225,7 @@ impl Engine {
         let mut is_done = false;
         if is_last && (may_fail || build.views.error().is_none()) {
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
-            is_done = build.views.interpreter.is_none_or(|it| {
+            is_done = build.views.dataflow.is_none_or(|it| {
                 (it.derive)(&mut build.backfill, &mut build.views, &self.views.all, work)
             });
             swap(&mut self.views.dictionary, &mut build.views.dictionary);

@@ -89,18 +89,8 @@ impl Engine {
             );
         }
         let mut rows = Vec::new();
-        if let (FoldStrategy::Query { sources, query, .. }, Some(interpreter)) =
-            (&view.fold, self.views.interpreter)
-        {
-            let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
-            let source_requests = query.source_requests(wanted, &tables, search.is_for_leaving);
-            let source_results = source_requests
-                .iter()
-                .zip(sources)
-                .map(|(it, source)| self.stale_in(*source, it, search));
-            let source_results = source_results.collect();
-            let own = DataflowView { name: view.definition(), table: &view.table };
-            rows = (interpreter.stale)(query, own, wanted, source_results, search);
+        if let FoldStrategy::Query { code, .. } = &view.fold {
+            rows = (code.stale)(self, index, wanted, search);
         } else if view.gaps.has_all_rows(search) {
             rows = view.all_rows(wanted, search);
         } else {
@@ -121,6 +111,29 @@ impl Engine {
             table_rows.push((index, rows.clone()));
         }
         rows
+    }
+
+    /// Asks the sources of a derived view, and returns what their stale rows make of its own.
+    pub(in crate::engine) fn stale_in_derived(
+        &self,
+        index: usize,
+        wanted: &WantedRows,
+        search: &mut StaleSearch<'_>,
+    ) -> Vec<StaleRow> {
+        let all = &self.views.all;
+        let view = &all[index];
+        let FoldStrategy::Query { sources, query, .. } = &view.fold else { return Vec::new() };
+        let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
+        let requests = query.source_requests(wanted, &tables, search.is_for_leaving);
+        let results =
+            requests.iter().zip(sources).map(|(it, source)| self.stale_in(*source, it, search));
+        let results = results.collect();
+        query.stale(
+            DataflowView { name: view.definition(), table: &view.table },
+            wanted,
+            results,
+            search,
+        )
     }
 }
 

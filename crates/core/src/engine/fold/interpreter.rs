@@ -1,14 +1,14 @@
 //! The only ways from folding and seeking into the code for SQL.
 //!
-//! Only calls that take definitions or compile a `SELECT` name [`INTERPRETER`]. So the linker drops the parser, the operators
+//! Only calls that take definitions name [`INTERPRETER`]. So the linker drops the parser, the operators
 //! and the time zones from a program whose views are all written in Rust.
 
 use alloc::vec::Vec;
 
 use super::FoldSource;
-use crate::dataflow::{Dataflow, DataflowState, DataflowView};
+use crate::dataflow::{Dataflow, DataflowState};
 use crate::engine::define::backfill::Backfill;
-use crate::engine::{RustCode, ViewSet, ViewState};
+use crate::engine::{Engine, RustCode, ViewSet, ViewState};
 use crate::projection::{DeclaredProjection, EventScope, QuarantinedEvent, ScratchBuffers};
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::{ChangeRecorder, Table};
@@ -28,17 +28,6 @@ pub(crate) struct SqlInterpreter {
     ) -> Result<(), ProjectError>,
     pub(crate) hold:
         fn(&DeclaredProjection, QuarantinedEvent, Option<&mut EventScope<'_>>, &mut Table),
-    pub(crate) derive: fn(&mut Backfill, &mut ViewSet, &[ViewState], u64) -> bool,
-    pub(super) update_derived: fn(&mut ViewSet, usize) -> Result<Option<u64>, OverBudget>,
-    pub(crate) checkpoint: fn(&Dataflow) -> DataflowState,
-    pub(crate) restore: fn(&mut Dataflow, &DataflowState),
-    pub(crate) stale: fn(
-        &Dataflow,
-        DataflowView<'_>,
-        &WantedRows,
-        Vec<Vec<StaleRow>>,
-        &mut StaleSearch<'_>,
-    ) -> Vec<StaleRow>,
     pub(super) follow_unique: fn(&mut ViewSet),
     pub(super) has_duplicates: fn(&mut ViewSet) -> bool,
     pub(super) new_duplicate: fn(&mut ViewSet) -> Option<Breakage>,
@@ -49,12 +38,25 @@ pub(crate) static INTERPRETER: SqlInterpreter = SqlInterpreter {
     fold_flat: ViewSet::fold_flat,
     fold: DeclaredProjection::fold,
     hold: DeclaredProjection::hold,
+    follow_unique: ViewSet::follow_unique,
+    has_duplicates: ViewSet::has_duplicates,
+    new_duplicate: ViewSet::new_duplicate,
+};
+
+/// The code of derived views, which only compiling a `SELECT` names.
+#[derive(Debug)]
+pub(crate) struct DataflowCode {
+    pub(crate) derive: fn(&mut Backfill, &mut ViewSet, &[ViewState], u64) -> bool,
+    pub(super) update_derived: fn(&mut ViewSet, usize) -> Result<Option<u64>, OverBudget>,
+    pub(crate) checkpoint: fn(&Dataflow) -> DataflowState,
+    pub(crate) restore: fn(&mut Dataflow, &DataflowState),
+    pub(crate) stale: fn(&Engine, usize, &WantedRows, &mut StaleSearch<'_>) -> Vec<StaleRow>,
+}
+
+pub(crate) static DATAFLOW: DataflowCode = DataflowCode {
     derive: Backfill::advance,
     update_derived: ViewSet::update_derived,
     checkpoint: Dataflow::checkpoint,
     restore: Dataflow::restore,
-    stale: Dataflow::stale,
-    follow_unique: ViewSet::follow_unique,
-    has_duplicates: ViewSet::has_duplicates,
-    new_duplicate: ViewSet::new_duplicate,
+    stale: Engine::stale_in_derived,
 };

@@ -270,7 +270,7 @@ impl ViewState {
     /// Returns the view as its last settling left it.
     pub(crate) fn checkpoint(&self, dictionary: &Dictionary) -> ViewCheckpoint {
         let query = match &self.fold {
-            FoldStrategy::Query { query, interpreter, .. } => Some((interpreter.checkpoint)(query)),
+            FoldStrategy::Query { query, code, .. } => Some((code.checkpoint)(query)),
             FoldStrategy::Declared(_)
             | FoldStrategy::Projector(_)
             | FoldStrategy::Batched(_)
@@ -282,10 +282,9 @@ impl ViewState {
     /// Takes the view back to an earlier state.
     pub(crate) fn restore(&mut self, kept: &ViewCheckpoint, is_followed: bool) {
         self.table.restore(&kept.table, is_followed);
-        if let (FoldStrategy::Query { query, interpreter, .. }, Some(kept)) =
-            (&mut self.fold, &kept.query)
+        if let (FoldStrategy::Query { query, code, .. }, Some(kept)) = (&mut self.fold, &kept.query)
         {
-            (interpreter.restore)(query, kept);
+            (code.restore)(query, kept);
         }
     }
 }
