@@ -95,6 +95,9 @@ impl Everview {
     }
 
     /// Registers a function that decides one type of command from its data.
+    ///
+    /// The function sees `context.events` as they were stored, and can convert each with `context.upcast`.
+    /// `context.row` and `context.rows` return untyped rows.
     pub fn on<T: DeserializeOwned + 'static>(
         &mut self,
         command_type: &'static str,
@@ -189,6 +192,9 @@ impl Everview {
     }
 
     /// Returns a sentence for each thing that is wrong with the deciders, the views or the events, or may be.
+    ///
+    /// They report two aggregates that write one name. If every decider is an `Aggregate` or a `Decider`, they also
+    /// report stored events that nothing reads, and views that read events which nothing writes.
     pub fn notices(&self) -> Result<Vec<String>> {
         on_host!(self.notices())
     }

@@ -116,6 +116,15 @@ impl Follower {
     }
 
     /// Returns the state of the connection.
+    ///
+    /// If the domain differs from the node's, syncing continues, unless the node's SQL needs a column that it lacks.
+    ///
+    /// A client without one of the server's projectors lacks that view and the SQL views that depend on it. A
+    /// `Follower` reports such SQL views in `notices`, and the npm package in `ignored()`. Reading the view from a
+    /// `Follower` returns `ReadError::Absent`. JavaScript can fetch the rows with `everview/rows`.
+    ///
+    /// The dashboard fetches such views from the server, but omits them from what-ifs, the view builder and a user's
+    /// partial sync. If SQL depends on one, you cannot make a capsule.
     pub fn connection(&self) -> Live<Connection> {
         self.connection.clone()
     }
@@ -216,6 +225,8 @@ impl Follower {
 
     /// Adds the events of an export to a local log, as one step, all or none. The future gives the number of those
     /// that it did not have.
+    ///
+    /// An event that a view cannot read makes its rows stale, until the import is undone.
     ///
     /// # Errors
     ///

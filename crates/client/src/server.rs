@@ -22,6 +22,17 @@ pub(crate) use running::in_blocking_pool;
 
 /// Everview's server inside your program, before it has started. It stores the events, decides commands and serves followers.
 ///
+/// With only the feature `node`, add `quickjs` for `.app(file)`, `postgres` for `.source(…)`, `static-files` for
+/// `.static_files(folder)`, and `jetstream` or `postgres` for `.shared_log(…)`. Without its feature, such a setting
+/// makes `start` fail.
+///
+/// The crate `everview-server` also exports it. If you need none of its settings, call
+/// [`Everview::open`](crate::Everview::open) and `serve`.
+///
+/// A panic in a closure passed to `Everview::ask`, in a custom log or in the server itself ends that thread or task.
+/// `/healthz` and `/readyz` then respond with 503 and the thread's name until you restart the server. In a cluster,
+/// another node takes over the lease and the reactions.
+///
 #[cfg_attr(not(doctest), doc = include_str!("../docs/server.md"))]
 #[derive(Debug)]
 #[must_use = "no node runs before `start`"]
@@ -50,6 +61,10 @@ impl Server {
     /// each start, until others are published. A cluster takes them only while its log has none.
     ///
     /// Without any, the node proposes definitions from its events.
+    ///
+    /// A program without any definitions keeps the last ones. To remove them all, give it `Toml("[views]")`.
+    ///
+    /// Opening the folder with `Everview::open` does not change which definitions your server starts with.
     pub fn first_definitions(mut self, text: impl Into<String>) -> Self {
         self.0.first_definitions = Some(text.into());
         self
@@ -118,6 +133,24 @@ impl Server {
     /// Sets the async function that reactions with `post = "rust:NAME"` call for each row, at least once.
     /// It gets the row as a `T`, and its result is the `body` of `on_response`. An error, a panic and
     /// the [timeout](Self::webhook_timeout) each cost one attempt.
+    ///
+    /// After `Ok(value)`, `on_response` receives `{ row, status: 200, body: value }`, for values of up to 256 KiB.
+    ///
+    /// The `rate`, `ordered` and `idempotency_window` settings work as for webhooks. `method`, `headers`, `body` and
+    /// `signing_key` are not allowed.
+    ///
+    /// Each call has its own thread and may block. A timeout drops the future, but cannot interrupt a blocked thread.
+    /// After the last attempt, `on_failure` receives `{ row, status: null, body: null, reason }`. The server stores the
+    /// beginning of each reason, so keep secrets out of errors.
+    ///
+    /// When the server stops, a running call gets one second before its future is dropped. The next server repeats the
+    /// call.
+    ///
+    /// A definitions file or release that names an unregistered function is rejected. If the name comes from the
+    /// domain, stored definitions or the cluster, the server starts anyway. The reaction then waits, with a notice.
+    ///
+    /// A row that does not deserialize fails without retries. After a `permanent` or `throttled` error, the function
+    /// counts as not having acted.
     pub fn reaction_function<T: DeserializeOwned, R: Serialize, F>(
         mut self,
         name: impl Into<String>,
@@ -269,6 +302,12 @@ impl Server {
 
     /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`]. The
     /// domain's definitions are the [first ones](Server::first_definitions).
+    ///
+    /// The log records which views and upcasters are written in Rust. The plain `everview` command works on its folder,
+    /// and names what it lacks. `serve` serves the other views, closes the permissions that need yours, and lets such
+    /// reactions wait. `replay` writes the other views, `verify` checks all events, and `compact` drops nothing unless
+    /// your views may change. Events that need an upcaster in Rust are quarantined meanwhile. If your program no longer
+    /// has any views in Rust, start it once with `domain(Domain::new())` to clear the record.
     pub fn domain(self, domain: Domain) -> Self {
         Self(self.0.with_domain(domain))
     }

@@ -19,6 +19,7 @@ use syn::{DeriveInput, Error, Result};
 /// | `#[message(version = 2)]` | the name with `.v2` |
 ///
 /// Rules and views also read events whose type is the name that serde's `alias`, `rename` or `rename_all` gives.
+/// These names do not apply to commands. A declared view needs an upcaster for them, and a notice says so.
 ///
 #[cfg_attr(not(doctest), doc = include_str!("../docs/message.md"))]
 #[proc_macro_derive(Message, attributes(message))]
@@ -32,6 +33,19 @@ pub fn message(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 /// serde writes the decimals of some crates as texts, which would be sorted as texts. `#[view(type = "decimal")]`
 /// before such a field makes its column one of numbers. The other types are `integer` and `time`. A field of the
 /// key cannot declare a type, so use `everview::Decimal` there.
+///
+/// Each field becomes a column:
+///
+/// | field | column |
+/// |---|---|
+/// | number, string, boolean, `Date`, `Timestamp` | the value |
+/// | unit variant | its name, so `status = 'Open'` works |
+/// | list, map, struct, variant with data | JSON |
+/// | `HashMap`, `HashSet` | sorted JSON, so all machines compute the same digest |
+/// | `None`, or omitted by `skip_serializing_if` | NULL |
+/// | `#[serde(skip)]` | none; reset to its default for each event |
+/// | `u128` too large for a decimal | a string |
+/// | `f64`, `f32` | a decimal |
 ///
 #[cfg_attr(not(doctest), doc = include_str!("../docs/view-row.md"))]
 #[proc_macro_derive(ViewRow, attributes(view, key))]

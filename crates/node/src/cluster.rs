@@ -92,6 +92,36 @@ pub enum Mode {
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 #[cfg_attr(feature = "clap", command(next_help_heading = "Cluster"))]
 pub struct SharedLog {
+    /// Share the log with other nodes: `nats://HOST,HOST/NAME` or `postgres://HOST/NAME`
+    ///
+    /// While a new node copies the log, all routes except `/healthz` return 503, with the progress in `copied`, `total`
+    /// and `events`. With `--access`, only keys that are not limited see these. In Rust, `Server::start` returns when
+    /// the copy is complete.
+    ///
+    /// Writes get 503 within about 10 s if the store lacks its leader, majority or synchronous standby. While a standby
+    /// is down, one waiting commit holds an extra connection. If the store is full or forbids writes, they get 507, and
+    /// the node is unready meanwhile. A write above `max_payload` or `max_msg_size` gets 413. If the store is empty or
+    /// holds another cluster's log, writes fail and nodes keep their copies.
+    ///
+    /// If the store loses an erasure, every node that saw it keeps the stream unreadable and erases it again, even
+    /// after a restart. Until such a node runs, other nodes can read the stream.
+    ///
+    /// With PostgreSQL, a node uses the writable host in `--log` with the highest timeline, and notices a promotion
+    /// within 3 s. It never returns to an older timeline, unless you start it with only that host.
+    ///
+    /// For PostgreSQL, missing parameters come from the service file (`~/.pg_service.conf`, `PGSERVICEFILE` or
+    /// `PGSYSCONFDIR`), and then from environment variables. Nodes also read `~/.pgpass` and `~/.postgresql/root.crt`.
+    /// The default host is the socket in `/var/run/postgresql`, or else `/tmp`.
+    ///
+    /// With NATS, the stream of secrets gets an additional quarter of `max_bytes`, and at least 1 MiB.
+    ///
+    /// Without `?schema=NAME`, a node uses a schema that already has a readable `everview_log`, searching `search_path`
+    /// and then `public`. A new log goes into the first schema of `search_path`: by default the role's name, or else
+    /// `public`. A node always connects to the newest primary, with a timeout of 1 s per host.
+    ///
+    /// Hosts of NATS without credentials of their own use the first credentials in the list.
+    ///
+    /// If the store is away at the start, a node without a copy of the log exits after 15 s.
     #[cfg_attr(
         feature = "clap",
         arg(
@@ -102,23 +132,35 @@ pub struct SharedLog {
             required = false
         )
     )]
-    #[cfg_attr(
-        feature = "clap",
-        arg(
-            help = "Share the log with other nodes: nats://HOST,HOST/NAME or postgres://HOST/NAME"
-        )
-    )]
     pub(crate) log: String,
 
     /// Which nodes take writes
+    ///
+    /// A standby or read-only node redirects a write with 307. It forwards the write instead if that has an
+    /// `Authorization`, `Cookie` or `Origin` header, or came through a proxy, as shown by a header such as
+    /// `X-Forwarded-For` or another `Host` than the advertised one. It then responds once its own copy has the events,
+    /// and the write counts against both nodes' rate limits.
+    ///
+    /// If the leader fails meanwhile, a forwarded write goes to the next leader, and a redirected client must retry. A
+    /// command that has no `Idempotency-Key` and may already have arrived gets 503 `leader-silent` instead.
+    ///
+    /// The node falls back to 307 if the target is unreachable for 2 s, if either certificate is untrusted, or if only
+    /// the forwarding node uses TLS.
+    ///
+    /// A mode that differs from that of the other nodes, or a missing --region, only logs a warning.
     #[cfg_attr(feature = "clap", arg(long, value_enum, default_value_t, requires = "log"))]
     mode: Mode,
 
     /// The name of this node; without it, its address
+    ///
+    /// A node does not start if its name is in use. If the duplicate is discovered later, the younger node rejects
+    /// writes and is not ready while it receives the older node's heartbeats.
     #[cfg_attr(feature = "clap", arg(long, requires = "log"))]
     name: Option<String>,
 
     /// The address at which clients reach this node, if it is not that of --listen
+    ///
+    /// An IPv6 address before a port needs no brackets.
     #[cfg_attr(feature = "clap", arg(long, value_name = "URL", requires = "log"))]
     advertise: Option<String>,
 
@@ -134,10 +176,20 @@ pub struct SharedLog {
     ephemeral: bool,
 
     /// Connect to the log with TLS 1.3, and trust the certificates in this PEM file
+    ///
+    /// Without a file, a node uses the system roots, or `SSL_CERT_FILE` and `SSL_CERT_DIR`. If there are none, it uses
+    /// a built-in list of public authorities. Certificate, password and credential files are reread for each
+    /// connection.
+    ///
+    /// For an X.509 version 1 certificate, or one with its host only in the common name, the file must contain the
+    /// certificate or its direct issuer.
     #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
     log_trust: Option<PathBuf>,
 
     /// Show the log this client certificate; a certificate and its private key, in PEM
+    ///
+    /// Otherwise the node connects without one, and retries with its `--tls` certificate if the store rejects the
+    /// connection.
     #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log"))]
     log_certificate: Option<Vec<PathBuf>>,
 
@@ -149,11 +201,16 @@ pub struct SharedLog {
     #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log"))]
     node_certificate: Option<Vec<PathBuf>>,
 
-    /// Trust the certificates in this PEM file when a write is passed on to another node
+    /// Trust the certificates in this PEM file when a write is passed on to another node; by default those of --tls,
+    /// and the public authorities
     #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
     node_trust: Option<PathBuf>,
 
     /// Pass over this entry of the log if it cannot be read; may be repeated
+    ///
+    /// If another program writes to `NAME.log` or `everview_log`, nodes skip the entry and log its number. But if the
+    /// bytes begin like an Everview entry, nodes stop there, as at a damaged one. If you are sure that no node wrote
+    /// it, start every current and future node with `--skip-entry NUMBER`.
     #[cfg_attr(
         feature = "clap",
         arg(long = "skip-entry", value_name = "NUMBER", requires = "log")

@@ -187,6 +187,9 @@ pub struct DefinitionsVersion {
     pub by: Option<String>,
     /// The way it came: `dashboard`, `http`, `file`, `module`, `program`, `start`, `source`, `proposal` or
     /// `unknown`.
+    ///
+    /// It is `unknown` if an earlier release stored the definitions, or if the server stopped before it recorded the
+    /// version.
     pub via: String,
     /// Its time in RFC 3339, if that is known.
     pub time: Option<String>,

@@ -69,6 +69,13 @@ impl Engine {
     ///
     /// Throws `command-invalid` if the schema of an application refuses the data, and
     /// `dispatch-failed` if no decision is reached.
+    ///
+    /// The engine recognises a command's events by the decider's `source` and the IDs `command/KEY/1`, `command/KEY/2`
+    /// and so on. If your server uses other IDs, call `engine.accepted(key, positions)` with its response. If the
+    /// server rejects the command, call `engine.refused(key)` to remove the optimistic events.
+    ///
+    /// `diff(view, engine.confirmed, engine.head)` returns the rows that pending commands change. `store` and
+    /// `snapshot` contain only confirmed events.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
     pub fn dispatch(&mut self, command: Ts<Command>, now: f64) -> Result<Ts<Outcome>, JsValue> {
         let command = argument::read(&command.js_value(), Command::from_json)?;

@@ -21,6 +21,13 @@ use crate::reading::refused;
 use crate::values::{out, out_cell, out_rows};
 
 /// A log of events with views over it, which can be shown at any position.
+///
+/// After a long load, the history is completed by `why`, `history`, `fork`, `define`, `register`, `changes(…)`,
+/// spilling to a file, and searches such as `bisect` that overlap the load. With a view in JavaScript or under a memory
+/// budget, it is built during the load.
+///
+/// Call `await init()` once before you create one, and release it with `free()`, or declare it with `using`. A key is
+/// an array, such as `["order-1"]`.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct Engine {
@@ -85,6 +92,9 @@ impl Engine {
     /// called for many events at once, so they cannot use the engine.
     ///
     /// Throws `argument-invalid` and `definitions-invalid`.
+    ///
+    /// `rows.set` stores a number exactly as it prints. It accepts only integers below 2^53, bigints of 38 digits, and
+    /// decimals with up to 18 digits after the point, so round a quotient such as `1 / 3000` yourself.
     pub fn register(&mut self, name: &str, projector: &Definition) -> Result<(), JsValue> {
         let projector = Projector::new(projector)
             .map_err(|error| Code::ArgumentInvalid.error(message(&error)))?;
@@ -94,6 +104,8 @@ impl Engine {
 
     /// Reads a whole input. Faulty records are reported in `intake`, and the rest is read. The
     /// bytes are copied in parts, so the module never holds all of them.
+    ///
+    /// In a JSON array, a missing bracket or quote takes the next elements with it.
     pub fn read(
         &mut self,
         bytes: &Uint8Array,
@@ -165,6 +177,14 @@ impl Engine {
     ///
     /// A long load shows its rows first. The first call that goes back further than 4,096 events, such as
     /// `seek` or `why`, then folds the load again. Call this while the page is idle to spare that wait.
+    ///
+    /// A load is long if it has more than 8,192 events before a view is read. The wait is shorter than the load for
+    /// tables and sums, but can be longer for window functions or medians. `Everview` and the dashboard build the
+    /// history by themselves.
+    ///
+    /// ```js
+    /// while (!engine.buildPast(8_192)) await new Promise((resume) => setTimeout(resume));
+    /// ```
     #[wasm_bindgen(js_name = buildPast)]
     pub fn build_past(&mut self, events: Option<f64>) -> Result<bool, JsValue> {
         self.ask(|engine| engine.build_past(events.map_or(usize::MAX, argument::count)))
@@ -327,6 +347,8 @@ impl Engine {
     /// JavaScript, use `resume`.
     ///
     /// Throws `snapshot-refused` and `definitions-invalid`.
+    ///
+    /// It cannot go back before the snapshot.
     pub fn restore(snapshot: &[u8], definitions: &str) -> Result<Engine, JsValue> {
         let engine = core::Engine::restore(snapshot, &parse(definitions)?, Limits::default())
             .map_err(with_code(Code::SnapshotRefused))?;
@@ -337,6 +359,8 @@ impl Engine {
     /// registered and defined as they were then.
     ///
     /// Throws `snapshot-refused`; nothing has changed then.
+    ///
+    /// The engine cannot check that the functions of views in JavaScript are unchanged.
     pub fn resume(&mut self, snapshot: &[u8]) -> Result<(), JsValue> {
         self.take(|engine| engine.resume(snapshot))?.map_err(with_code(Code::SnapshotRefused))
     }

@@ -89,6 +89,26 @@ impl Engine {
     /// throws `storage-failed`, and so does every later call that moves the views.
     ///
     /// Throws `argument-invalid`, also if the engine has a file already.
+    ///
+    /// Rows and the index of duplicates always stay in memory, so a budget below their size only costs time.
+    ///
+    /// If spilling fails, the data stays in memory and `engine.memory().full` gives the reason. Reading corrupted data
+    /// back throws `storage-failed`, and sets `engine.failure`. You can still read the rows at `engine.position`, or
+    /// call `engine.clear()` to start again without the file.
+    ///
+    /// Set the budget before you read events, because WebAssembly never returns memory to the host.
+    /// `engine.memory().taken` has the bytes claimed so far.
+    ///
+    /// In a browser worker, pass `await file.createSyncAccessHandle()` with a `file` from
+    /// `navigator.storage.getDirectory()`. Each engine needs a file of its own. In Node.js:
+    ///
+    /// ```js
+    /// const disk = openSync("spilled", "w+");
+    /// engine.limitMemory(3_000_000, {
+    ///   read: (buffer, { at }) => readSync(disk, buffer, 0, buffer.length, at),
+    ///   write: (buffer, { at }) => writeSync(disk, buffer, 0, buffer.length, at),
+    /// });
+    /// ```
     #[wasm_bindgen(js_name = limitMemory)]
     pub fn limit_memory(
         &mut self,

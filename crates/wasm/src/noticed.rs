@@ -16,6 +16,9 @@ impl Engine {
     /// Returns notices about the inputs, a sentence each: what was dropped or guessed, events that
     /// are not in the order of their times, names in views that match no event, and warnings about
     /// views. `intake` has the refused records.
+    ///
+    /// An engine that starts from a snapshot or syncs part of a log reports only the names that differ in case or
+    /// punctuation.
     pub fn notices(&mut self) -> Result<Vec<String>, JsValue> {
         app_notices(self, false)
     }

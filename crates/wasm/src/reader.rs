@@ -44,6 +44,11 @@ export interface ReadOptions {
 
 /// Reads an input that arrives in chunks. Pass each chunk to `Engine.readChunk` with this reader,
 /// and at the end the reader to `Engine.finish`.
+///
+/// It infers the formats of times and numbers from the first chunk, whereas `Everview.add` waits for enough of its
+/// input, so that the sizes of chunks change nothing.
+///
+/// It takes only UTF-8.
 #[wasm_bindgen]
 #[derive(Debug, Default)]
 pub struct Reader {

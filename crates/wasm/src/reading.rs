@@ -63,6 +63,8 @@ impl Engine {
     /// Subscribes to a query. Returns the number for `poll`, which first returns every row as new.
     ///
     /// Throws as `query` does.
+    ///
+    /// Its `where` cannot have a subquery.
     pub fn subscribe(&mut self, query: Ts<Query>) -> Result<f64, JsValue> {
         let number = self.engine().subscribe(&read(&query)?).map_err(refused)?;
         Ok(crate::engine::exact(number))

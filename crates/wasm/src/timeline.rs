@@ -67,6 +67,8 @@ impl Engine {
     /// `most`, 20 by default, and the number of the others.
     ///
     /// Throws `view-unknown`, `row-unknown` and, for a column, `query-invalid`.
+    ///
+    /// Contributions are ranked by absolute size, but a `MIN` or `MAX` begins with its own value.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
     pub fn why(
         &mut self,

@@ -23,7 +23,6 @@
 #![cfg_attr(doctest, doc = include_str!("../../../crates/sync/docs/toml.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/derive/docs/view-row.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/start/rust-in-a-page.md"))]
-#![cfg_attr(doctest, doc = include_str!("../../../docs/start/tutorial-rust.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/commands.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/projectors.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/rust/testing.md"))]

@@ -21,6 +21,8 @@ impl Everview {
     /// The log closes with the last clone. It has the last definitions.
     /// Those views that read a view in Rust wait until it is added.
     ///
+    /// One process at a time can write it. It stays open and writable after a server on it has stopped.
+    ///
     /// # Errors
     ///
     /// When the log cannot be opened, or another process has it open.

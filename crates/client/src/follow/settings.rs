@@ -60,6 +60,11 @@ pub struct Follow {
 impl Everview {
     /// Returns the settings for a log on this device, whose commands are final. It has undo, and with
     /// [`keep`](Follow::keep) it is stored and shared by all tabs.
+    ///
+    /// If a record is damaged, the follower closes with `Error::Storage`, and `export` returns the others.
+    ///
+    /// A tab may stay open through a release. If the new release writes a type of event that the tab does not know, the
+    /// tab's commands for that stream fail with `Error::StreamOutdated`.
     pub fn local() -> Follow {
         Follow::new(Origin::Local(LocalSource::start))
     }
@@ -129,6 +134,8 @@ impl Follow {
     }
 
     /// Sets the key or token. With that of a user, only their slice is followed.
+    ///
+    /// Native TLS trusts the system's root certificates, or those in `SSL_CERT_FILE`.
     pub fn token(self, token: impl Into<String>) -> Self {
         Self { token: Token::Fixed(token.into()), ..self }
     }
@@ -181,6 +188,10 @@ impl Follow {
 
     /// Sets whether unsent commands outlive the program. By default a page stores them in
     /// IndexedDB, unencrypted. A native program also has to name a folder.
+    ///
+    /// Until the server has identified the user, a command belongs to the API key, or to the token's `iss` and `sub`.
+    /// With only a cookie it has no known owner, so later visits never send it. If your server moves, add its old URL
+    /// with `.or(url)`, or the commands stored for it are ignored.
     pub fn keep_commands(self, keeps_commands: bool) -> Self {
         Self { keeps_commands, ..self }
     }
@@ -229,6 +240,14 @@ impl Follow {
     }
 
     /// Begins to follow, and returns at once. The follower keeps trying until a node answers or refuses.
+    ///
+    /// In a browser, a panic in a decider or projector closes the follower. The status becomes `Closed`, and the
+    /// connection, live queries and waiting `dispatch` calls get `Error::Panicked`. The rest of the page keeps running.
+    /// If you install a panic hook, do so before `start()`, or the error will lack the message.
+    ///
+    /// A command whose first optimistic update panics is not sent, and appears in `rejected()`. Other stored commands
+    /// are sent on the next visit. If a projector panics on an event in the log, every visit fails until you deploy a
+    /// fix.
     ///
     /// # Errors
     ///

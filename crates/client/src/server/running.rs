@@ -27,6 +27,12 @@ impl Running {
     /// Returns the routes of the node as a tower service. `address` is the one that the program listens
     /// on. TLS and the limits of connections are the program's task there.
     ///
+    /// The service handles 15,000 requests at a time, and ends a response that goes unread for a minute. The usual
+    /// limits on rates, bodies and memory apply, but your program must limit connections and headers.
+    ///
+    /// When the node stops, running requests get up to 10 s, and new ones get 503. The service does not hold the log
+    /// open, and leaves out `static_files`.
+    ///
     /// # Errors
     ///
     /// When other machines can reach the address and the node has no access file, or when it asks

@@ -24,6 +24,15 @@ use crate::projection::StreamPatterns;
 ///
 /// This is the short form of a [`Decider`](super::Decider) that needs no settings of its own.
 ///
+/// A panic in a decider fails only that command, with `command-undecided`. A panic in a projector or upcaster counts as
+/// an error of the affected view.
+///
+/// This recovery needs the `node` or `follow` feature, and unwinding, so do not build your server with
+/// `panic = "abort"`. In a browser, a panic closes the connection.
+///
+/// Two aggregates that write an event of one name need [`STREAMS`](Self::STREAMS). An upcaster converts its type in all
+/// streams, so keep a variant for each old version of such an event instead.
+///
 #[cfg_attr(not(doctest), doc = include_str!("../../docs/aggregate.md"))]
 pub trait Aggregate: Default {
     /// The events of its stream.

@@ -22,6 +22,8 @@ use crate::upcast::version_among;
 ///
 /// The state holds only what decisions need. It is folded from the stream, and never stored. A bus caches the states
 /// of up to 10,000 long streams, so a command costs no more there than in a short one.
+///
+/// Typed rejections need `type Rejection = String`.
 pub trait Decider {
     /// The state that decisions depend on. Its default is that of a stream without events.
     type State: Default;

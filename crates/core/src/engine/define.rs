@@ -55,6 +55,9 @@ impl Engine {
     /// written in Rust stay. [`Engine::begin_define`] does this in steps while the current views
     /// stay in use.
     ///
+    /// You can change derived views even after restoring a snapshot without events. Subscribers receive the net
+    /// difference between the old and new rows.
+    ///
     /// # Errors
     ///
     /// Returns an error if a definition is invalid, or if a view outgrows its budget

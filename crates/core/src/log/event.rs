@@ -22,6 +22,11 @@ const ENVELOPE: [&str; 7] = ["specversion", "id", "source", "type", "subject", "
 ///
 /// `source` and `id` together identify it. A log adds it only once.
 ///
+/// To load a file, pass each line of CloudEvents to [`NewEvent::from_json`]; without a `subject`, the stream is the
+/// source. It keeps all attributes, and so do an event's `to_json` and `to_new`, so a restored log has its senders. An
+/// event with a known source and id is skipped. If its content or named sender differs, `append` fails and stores none
+/// of its events.
+///
 #[cfg_attr(not(doctest), doc = include_str!("../../docs/new-event.md"))]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewEvent {

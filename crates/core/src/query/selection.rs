@@ -192,6 +192,8 @@ impl Selection {
 
     /// Returns the position of the previous page, if the cursor only refers to a row there. Such a cursor is
     /// given for a row whose sort values are long, or are not among its columns.
+    ///
+    /// An engine that started from a later snapshot may reject it.
     pub fn cursor_position(&self) -> Option<Position> {
         self.unresolved_reference().map(|(position, _)| position)
     }

@@ -26,6 +26,8 @@ const LARGEST: i32 = 309;
 /// The operators panic on an overflow or a division by zero. A precision in `format!` rounds as
 /// [`Decimal::round`] does.
 ///
+/// Its operators panic on overflow and on division by zero. Methods such as `checked_add` return `None` instead.
+///
 /// ```
 /// use everview::Decimal;
 ///

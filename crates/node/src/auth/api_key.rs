@@ -12,6 +12,15 @@ use super::permission::Role;
 pub(super) const PREFIX: &str = "everview_";
 
 /// Make an API key, and write its digest and permissions to an access file.
+///
+/// A limited key is isolated from other data. Errors mention no other views or events. They omit the cause of a server
+/// failure, as `/readyz` does without a key.
+///
+/// The `views` digest in heartbeats is all zeros, and a subquery reads only permitted rows.
+///
+/// Idempotency keys are scoped to the command's stream or, for the `user` role, to the user.
+///
+/// An event with a decider's `source` and an id that starts with `command/` or `stream/` gets 403.
 #[derive(Debug)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 pub struct NewKey {

@@ -35,7 +35,7 @@ pub(crate) struct CommandChange {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 enum CommandFate {
-    /// Some or all of its data would be refused.
+    /// Some or all of its data would be refused: it is removed, or its schema is stricter or lacks a field.
     Refused,
     /// A function converts it, whose result is not known.
     Converted,

@@ -62,6 +62,39 @@ pub(crate) use watch::{RegionState, RegionSummary};
 #[cfg_attr(feature = "clap", command(next_help_heading = "Regions"))]
 pub struct Region {
     /// The number of this node's region, which differs from that of the other
+    ///
+    /// Deciders in Rust recognise the retry of the other region's command only while it would cause the same events.
+    ///
+    /// Do not pass a position from a response to `at`. Responses and cursors use the order of arrival, whereas `at` and
+    /// the time bar use that of the stamps.
+    ///
+    /// Rows of projectors and reducers have no conflicts of their own. Events that a region wrote before and after it
+    /// was rebuilt do not conflict with each other.
+    ///
+    /// `everview.ConflictFound` leaves out the events' data if it exceeds 256 KiB.
+    ///
+    /// What remains of erased events stays in the regions that had them, under a name that each gives the stream. A
+    /// rebuilt region gets none. Rows that count them then differ, and rows are no longer compared.
+    ///
+    /// A region that never had an erased stream does not know its name. It accepts a write to it, which is erased when
+    /// it reaches the other region.
+    ///
+    /// A conflict leaves the list when one of its events is erased.
+    ///
+    /// If concurrent events made a row appear, its repeated job keeps its id only if they have one stream and type, and
+    /// the region was not rebuilt. Equal event ids and rows give equal job ids, so two installations with regions
+    /// should not share a receiver.
+    ///
+    /// A row that appears only because an event was replaced is skipped.
+    ///
+    /// If both regions accept one idempotency key or event id, and the types or the data differ, the later event stays
+    /// in its stream as the data of an event `everview.Superseded`, and is listed as a conflict.
+    ///
+    /// Once a command's events have arrived, the other region accepts each retry, and refuses the key for another
+    /// stream or other data with `key-reused`. It tells them apart by deciding the command again. If another release of
+    /// the app has decided it, the type and the fields that its first event took from it have to be equal instead. The
+    /// server notes that in the event's attribute `everviewcommand`. A rejection, or a command without events, is known
+    /// only in its own region.
     #[cfg_attr(
         feature = "clap",
         arg(long = "region", value_name = "NUMBER", required = false, requires = "peers")
@@ -77,7 +110,7 @@ pub struct Region {
     )]
     peers: Vec<String>,
 
-    /// Trust the certificates in this PEM file instead of the system's and the public ones
+    /// Trust the certificates in this PEM file, or their issuer, instead of the system's and the public ones
     #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "number"))]
     peer_trust: Option<PathBuf>,
 
@@ -86,6 +119,13 @@ pub struct Region {
     pub(crate) peer_certificate: Option<Vec<PathBuf>>,
 
     /// The region that does the work of reactions and resolves conflicts; the nodes of both name the same one
+    ///
+    /// This region also resolves conflicts. The other one passes such a request on with the operator's key or token, so
+    /// both must accept it. While it cannot reach the deciding region, it answers 503 `region-unavailable`.
+    ///
+    /// After a takeover, each job has the id that it had in the first region, so commands count once, and a receiver
+    /// can recognise a repeated webhook. Its body is made anew from the current row. A webhook that was due longer ago
+    /// than its `idempotency_window` waits for you instead.
     #[cfg_attr(feature = "clap", arg(long, value_name = "NUMBER", requires = "number"))]
     pub(crate) reactions_in: Option<u8>,
 }

@@ -50,10 +50,17 @@ pub struct TileSpec {
     /// The way in which it is drawn.
     pub kind: Kind,
     /// The number that it shows. A table is sorted by its column.
+    ///
+    /// The total of a `max` or `min` column is its largest or smallest value. Other averages, extremes, distinct counts
+    /// and ratios have no total, nor do columns with `average`, `avg`, `mean`, `median` or `ratio` in their names.
     pub measure: Measure,
     /// The time over which the number is taken.
     pub reach: Reach,
     /// The unit. Without it, the name of the column decides.
+    ///
+    /// `cents` gives money from cents, with a currency symbol only beside `eur`, `usd` or `gbp`. These three and
+    /// `pence` give that currency. `revenue`, `price`, `cost`, `turnover`, `profit`, `fee` and `salary` give money
+    /// without a symbol, `percent` and `pct` a percentage, and `seconds` and `ms` a duration.
     pub unit: Option<Unit>,
     /// Its size on the board.
     pub size: Size,
@@ -66,6 +73,11 @@ pub struct TileSpec {
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub is_median: bool,
     /// The time that puts a row into a period. Without it, one that suits the view.
+    ///
+    /// By default, a tile uses the view's first column that holds times, except for names like `last_…` and
+    /// `updated_…`, and key columns with rounded times. Event time is the default without such a column, and for
+    /// running totals. It is also the default for `add` columns, unless the view has a `status`, `state`, `stage` or
+    /// `phase` column.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<TileTime>,
 }

@@ -59,6 +59,8 @@ pub(crate) struct RestoreOptions {
     data: Option<PathBuf>,
 
     /// Replace the log in the folder; the old log is kept in a folder beside it
+    ///
+    /// Definitions that differ are saved as `views.replaced.toml`. The epoch jumps to about the current Unix time.
     #[arg(long)]
     replace: bool,
 
@@ -72,6 +74,16 @@ pub(crate) struct RestoreOptions {
 
     /// Restore events, definitions, module and boards as they were at this position, or at a time
     /// such as 2026-01-31T12:00:00Z; reactions begin paused
+    ///
+    /// Position 120 means the moment when event 120 was accepted, without definitions and boards saved after it. If
+    /// that is inside a transaction, clients see only its first part.
+    ///
+    /// A time ends before the first event, definitions or boards dated later, which may be an audit event that precedes
+    /// imported events. Events are dated by their `time` attribute. The command fails if the log ends with undated
+    /// events and nothing is dated after your time.
+    ///
+    /// An encrypted backup needs `--log-keys` for a time, and for a position before the log's first definitions or
+    /// before an import into a cluster's store. Other positions need no keys.
     #[arg(long, value_name = "POSITION")]
     until: Option<PointInTime>,
 }

@@ -60,14 +60,39 @@ pub(crate) struct CompactOptions {
     drop: Vec<String>,
 
     /// Keep the streams that this query selects, in place of those that have a row
+    ///
+    /// The query has to return one column. It is refused if it reads stale rows, if some of its rows cannot be
+    /// computed, or if it has rows of which none names a stream.
     #[arg(long, value_name = "SELECT")]
     keep: Option<String>,
 
     /// Accept that the rows of this view change; may be repeated
+    ///
+    /// Views that show `position`, the `stream_version` of a table's rows, or the `id` of erased events change too.
+    ///
+    /// Even if they are named, permissions and the views of reactions may only lose rows. A public view may gain rows
+    /// only if its `LIMIT` cuts some off, and the guard cannot tell those that move up from other new rows, so look at
+    /// the dry run.
+    ///
+    /// This command cannot compute views in Rust, so `--may-change` must name each of them and each view that reads
+    /// them. It refuses even then if permissions, visitors or reactions rely on one.
     #[arg(long, value_name = "VIEW")]
     may_change: Vec<String>,
 
     /// Copy only the streams that this group of tenants reads; may be repeated
+    ///
+    /// An open job goes to the log that has its row, or to the remaining log if both have it. A job without a row goes
+    /// with the event that caused it.
+    ///
+    /// The permissions and the views with a `group` column must stay the same for the new log's groups. Any other view
+    /// may lose rows, but none may change or appear. Otherwise the command writes no log, shows the first such rows,
+    /// and exits with 3.
+    ///
+    /// A stream without a group, such as the audit, an erased stream or a ticket whose row was deleted, goes to the
+    /// remaining log.
+    ///
+    /// A stream that both sides read through `readers` or `everyone`, or that `--keep "SELECT …"` selects, goes to
+    /// both. So do the definitions and boards.
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["without_group", "before"])]
     only_group: Vec<String>,
 
@@ -290,6 +315,8 @@ pub(super) struct ScheduleOptions {
     compact_before: Option<Duration>,
 
     /// The time between two compactions; without it, "1 day"
+    ///
+    /// A log that was never compacted is due a minute after the start.
     #[arg(long, value_name = "SPAN", value_parser = span::parse, requires = "compact_before")]
     compact_every: Option<Duration>,
 
@@ -306,6 +333,13 @@ pub(super) struct ScheduleOptions {
     compact_may_change: Vec<String>,
 
     /// Delete all but so many of the old logs; without it, all are kept
+    ///
+    /// The old logs are in `archives/1`, `archives/2` and so on in the data folder. A node refuses to compact if
+    /// `archives` is on another file system.
+    ///
+    /// For that, an encrypted log keeps about 80 bytes for each dropped stream. An import into an empty folder or store
+    /// takes these records and their secrets along, also to new keys. The archives then need their own keys and the
+    /// target's secrets, so delete the source's secrets.
     #[arg(long, value_name = "COUNT", requires = "compact_before")]
     compact_archives: Option<usize>,
 }

@@ -9,6 +9,35 @@ use serde_json::{Value, json};
 use super::running_node::{NodeError, RunningNode};
 
 /// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
+///
+/// Before an erasure commits, each server computes the new views in the background, and checks that it brings back no
+/// permission and no row. Nothing is erased if the server stops earlier. Erasures requested meanwhile form the next
+/// batch.
+///
+/// The next read of a position after the stream's first event is slower, since those snapshots are lost.
+///
+/// A server computes the views only after the commit if it was offline, or if it has no permissions to check and lacks
+/// the memory for a second copy. Reads then wait, and `/readyz` returns 503. Without that copy, or if a view gains rows
+/// while over 200,000 of other streams differ, the erasure needs `--may-change` for each view that it cannot check.
+///
+/// In a cluster, the response arrives once no reachable node serves the data. The nodes in `unreached` have it until
+/// they reconnect. That list omits nodes that have been silent for an hour, or since the responding node started. An
+/// erased secret stays in the store's files, encrypted, until the store reuses the space.
+///
+/// If two unrelated logs share a key file, an erasure in one makes the other's clients reload after its next start.
+///
+/// An erasure, its dry run and its audit event count the rows that `appeared`, `changed` or were `removed` under
+/// `views`, for the whole batch. A row with the stream's name in its key counts only if it appears. `views` is `null`
+/// for a limited key, or if the server lacked memory for a second copy of its views.
+///
+/// The log keeps the row of each request, and up to 240 characters of each failure or rejection reason. These become
+/// unreadable when you erase the stream of the triggering event, or a stream whose name is in the row's key, among its
+/// first 256 strings, or in the reason. A job whose request is gone waits for an operator if its row remains.
+///
+/// A row can also hold data of a stream that it does not name, as in an aggregate. So unless the view is a table view
+/// keyed by `subject`, any erasure hides the reaction's earlier reasons, and a stored request is repeated only if its
+/// row still has the same texts and has lost no value. The hidden bytes stay in the log, encrypted. To have them
+/// destroyed, add a column with the stream's name.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "A node with --access needs the key of an admin in the variable EVERVIEW_KEY."
@@ -23,6 +52,12 @@ pub(crate) struct EraseOptions {
     dry_run: bool,
 
     /// Accept that deleted or hidden rows come back in this view; may be repeated
+    ///
+    /// The server checks the views that delete rows, have a condition or an inner join, are written in Rust, or are
+    /// public. It cannot tell a deleted row from any other that starts to match, as in `WHERE email IS NULL`, and
+    /// refuses both. A row may move up under its view's `LIMIT`, lose the optional side of its join, or be the new
+    /// group of NULL. In a view that is public or has a `group`, a text from events may not replace NULL or a constant
+    /// such as `'[removed]'`.
     #[arg(long, value_name = "VIEW")]
     may_change: Vec<String>,
 

@@ -53,14 +53,32 @@ Exit codes:
 pub(crate) struct ImportOptions {
     /// Event files in any form that `replay` reads; or one log: a backup, the data folder of a node,
     /// or a lost-TIME.sqlite
+    ///
+    /// With `--map`, it reads all files before it writes. It imports nothing if that needs a guess, or if time runs
+    /// backwards within a stream and neither `--by-time` nor `--file-order` is given. CloudEvents keep the order of
+    /// their file, since that may be the export of a log.
+    ///
+    /// A CloudEvent with a `subject` is stored exactly as written. Any other record is converted to a CloudEvent, and
+    /// views find its fields as `data.NAME`. If `--map` selects one field as the data, the remaining fields become
+    /// attributes, except those named `id`, `source`, `type`, `subject`, `time` or `data`.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
     /// Into the log in this folder, while its node is stopped; with --log, the folder for the copy
+    ///
+    /// With --log, the import first copies the shared log, by default into a temporary folder (`TMPDIR`).
     #[arg(long, value_name = "FOLDER")]
     data: Option<PathBuf>,
 
     /// Into the running node at this address
+    ///
+    /// The node sets `everviewuser` and `everviewmore`. If that would take a stream from its owner, or any other
+    /// permission that the events give by their sender, the import stores nothing and exits with 2. A server with
+    /// permissions is also protected from rows that would change with `caused_by`. Import such events with `--data` or
+    /// `--log`, which keep the senders.
+    ///
+    /// For a node with permissions, the import first holds two more copies of the events in memory, also of a log, to
+    /// check the owners.
     #[arg(long, value_name = "URL", conflicts_with = "data")]
     node: Option<String>,
 
@@ -77,6 +95,16 @@ pub(crate) struct ImportOptions {
     log_subjects: Option<PathBuf>,
 
     /// The keys of the log that is read, if they are others
+    ///
+    /// If the target has unrelated keys or none, you can import only the events, with `--append`. An unencrypted log is
+    /// encrypted with the target's keys.
+    ///
+    /// The import also needs the log's subject secrets. Unless you pass `--secrets FILE`, it reads `copy/subjects` for
+    /// a cluster node's folder or a file in it, and otherwise the file beside the keys. If that is missing, it uses the
+    /// `--log` store, provided that it has the same keys.
+    ///
+    /// An erased stream keeps its placeholder name, such as `$erased-17`, unless the target's secrets file belongs to
+    /// another log.
     #[arg(long, value_name = "FILE")]
     from_keys: Option<PathBuf>,
 
@@ -84,10 +112,21 @@ pub(crate) struct ImportOptions {
     secrets: SecretsOption,
 
     /// Append the events of a log even if they cannot keep their positions
+    ///
+    /// It is also needed to send a log to `--node`, which imports only the events, as if they came from a file. A log
+    /// from before a compaction and one from after it count as unrelated.
+    ///
+    /// If two logs diverge, erasures of streams in their shared prefix carry over. The target retains its own
+    /// definitions and metadata records.
     #[arg(long)]
     append: bool,
 
     /// Let reactions also do the work that is overdue, once the import is complete
+    ///
+    /// With `--node`, this needs an operator's key.
+    ///
+    /// If an import is killed, reactions resume after 2 minutes. With `--overdue`, they would act on half a history, so
+    /// they stay paused until you complete the import or call `POST /reactions/resume`.
     #[arg(long)]
     overdue: bool,
 

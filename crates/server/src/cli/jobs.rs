@@ -33,6 +33,26 @@ pub(crate) struct JobsOptions {
     reaction: Option<String>,
 
     /// Only the jobs with this kind of failure
+    ///
+    /// `restored`: it was open in a restored backup. Retry or discard it.
+    ///
+    /// `expired`: the outcome of its request is unknown, and the `idempotency_window` has passed. Retry or discard it.
+    ///
+    /// `outdated`: a release has added or renamed a column that its request lacks. Retry it with the old row, or
+    /// discard it.
+    ///
+    /// `erased`: its stored request was erased. `unrecorded`: a decider has rejected the response. `unanswered`: its
+    /// row left before the response came. These can only be discarded.
+    ///
+    /// `other`: anything else. A retry is safe.
+    ///
+    /// An `unrecorded` job counts as `rejected`. A retry does not send it again, and later requests do not wait for it.
+    ///
+    /// An `outdated` job fails at its next attempt, before a decider or Rust function gets the row. A release and its
+    /// dry run warn of such requests.
+    ///
+    /// A job also fails if its response cannot be read, or if its stream is erased between a possible delivery and
+    /// `on_response`.
     #[arg(long, value_name = "KIND", value_parser = KINDS)]
     kind: Option<String>,
 

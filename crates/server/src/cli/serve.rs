@@ -33,6 +33,20 @@ use signals::Signals;
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 pub(crate) struct ServeOptions {
     /// The folder of the log; it is created if it does not exist
+    ///
+    /// A server starts from the latest snapshot of its views, which it writes about every 100,000 events or 32 MiB, and
+    /// less often for large views. Older snapshots take at most 128 bytes per event in the log.
+    ///
+    /// Unless it is one of two regions, the server replays the whole log only if you changed the table views in
+    /// `--views`, it missed an erasure, or an update changed how table views are computed. With views or upcasters in
+    /// Rust, every update counts. If your Rust views depend on settings, delete `views.snapshots` from the data folder
+    /// when those change.
+    ///
+    /// A start also checks the latest events: at least 4,096 or 16 MiB, and up to about 50 MB or, in a long log, 60 MB
+    /// for each million events.
+    ///
+    /// On Unix, a start restricts world-readable files in the folder, but leaves access that was granted only to a
+    /// group.
     #[arg(long, value_name = "FOLDER")]
     data: Option<PathBuf>,
 
@@ -57,6 +71,49 @@ pub(crate) struct ServeOptions {
 
     /// The memory of the node, in MiB, of which the views may take up to half; by default that of the
     /// container or machine
+    ///
+    /// With full views, the largest requests can exceed a `--memory` below 640 MiB: with `--memory 384`, twelve at once
+    /// peaked at 497 MiB. With glibc, also set `MALLOC_MMAP_THRESHOLD_=1048576`, which returns large buffers to the
+    /// system.
+    ///
+    /// The window and the blocks each take at most 1/32 of `--memory`. New clients cost more after an erasure,
+    /// compaction, failover or restart, which clear the cached blocks. Batches slow down in logs far beyond 10 million
+    /// events.
+    ///
+    /// Reads by users and limited keys cannot make a view fail for others. If a view was too large at a past position,
+    /// only that request fails.
+    ///
+    /// A request needs about 8 bytes for each byte of its body and 800 for each event, and half as much again if a
+    /// limited key appends them. Each value in a command adds 40, each object, array or listed stream 150, and each
+    /// punctuation mark in definitions 700.
+    ///
+    /// Events and query results above 1 MiB wait for memory from a pool of at least 96 MiB. A result needs the size of
+    /// its strings, about 50 bytes per cell, and up to 32 MiB for encoding. If that exceeds the request maximum minus
+    /// 96 MiB, it gets 400 `rows-too-large`. Rows sent by `/changes` or to the dashboard are not counted, so use a
+    /// small `limit` there if rows are very large.
+    ///
+    /// On Linux, the default is the machine's memory, or the cgroup's `memory.max` or `memory.high`. Other systems have
+    /// no default limit.
+    ///
+    /// Servers that hold all events spill events to disk, but their memory still grows with the number of streams and
+    /// strings, and they never collect garbage in their views. With two regions, they write no snapshots either. An
+    /// embedded `Everview` without a data folder holds all events in memory.
+    ///
+    /// The views' memory is an estimate. It includes permissions, pending jobs of reactions and quarantined events (8
+    /// bytes each, plus about 500 per affected key). It excludes view indexes, live queries, responses such as
+    /// `GET /snapshot`, and the log's caches.
+    ///
+    /// Requests with a body share the reserve, and wait without a timeout when it is used up. One that needs over half
+    /// of it blocks other large requests, but no small ones.
+    ///
+    /// Rebuilding views or reading a position before the window needs a second engine.
+    ///
+    /// `at` and `Everview::seek` start from the nearest snapshot, and keep their engine for a minute.
+    ///
+    /// New or changed table views and upcasters replay the whole log. Derived views need no replay.
+    ///
+    /// `Everview::ask`, `why` and `project` replay the whole log, and hold all events until a minute after the last
+    /// call. Events beyond an eighth of the server's memory spill to disk.
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(64..))]
     memory: Option<u32>,
 
@@ -70,6 +127,10 @@ pub(crate) struct ServeOptions {
     drain: Option<u64>,
 
     /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate, a new node begins with a week of orders and goes on at their pace; any other takes 5
+    ///
+    /// Without a rate, the server fills an empty log with a week of past orders, and continues with at most one command
+    /// every two seconds. A log with other events, or a server with reactions, `--log` or `--region`, gets 5 commands
+    /// per second and no past orders.
     #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
     #[expect(
         clippy::option_option,
@@ -78,18 +139,42 @@ pub(crate) struct ServeOptions {
     example: Option<Option<f64>>,
 
     /// Begin the made-up shop so many days ago; it then reaches its rate only at the busiest hours. 0 writes no past orders
+    ///
+    /// The shop then also fills in the server's downtime, and is quieter at night and at weekends (UTC).
     #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(0..=366))]
     example_days: Option<u16>,
 
     /// Serve the built page in this folder at /; the dashboard and the routes are then at /everview/
+    ///
+    /// The first rule that fits a request applies.
+    ///
+    /// (1) `/everview`, `/healthz`, `/readyz`, `/trafficz` and `/metrics` belong to the server.
+    ///
+    /// (2) An exact route of the API, such as `/events`, gets the API, unless a browser navigates there. So put no
+    /// image or script at a path such as `/views/sea.jpg`.
+    ///
+    /// (3) A file is served, and so is a folder's `index.html`, after a redirect to its slash. No part of the path may
+    /// begin with a dot, except `.well-known`.
+    ///
+    /// (4) `/about` gets `about.html`, if there is one.
+    ///
+    /// (5) A missing file with an extension gets 404, unless a browser navigates there.
+    ///
+    /// (6) Any other path gets `index.html`.
+    ///
+    /// Each file has an `ETag` of its content. Text and WebAssembly of up to 8 MiB are compressed with gzip. A `.br` or
+    /// `.gz` file beside the original is preferred, so replace both together.
+    ///
+    /// Browsers cache the files that Vite, SvelteKit, Next.js or Trunk name by their content for a year, and revalidate
+    /// all others. Without Vite's manifest, this holds only for scripts, styles and WebAssembly.
     #[arg(long = "static", value_name = "DIR")]
     site: Option<PathBuf>,
 
     #[arg(long = "allow-origin", value_name = "ORIGIN")]
-    #[arg(help = "Allow pages of this origin, such as https://shop.example; may be repeated")]
+    #[arg(help = "Allow pages of this origin, such as https://shop.example, without * or a path; may be repeated")]
     origins: Vec<String>,
 
-    /// Accept requests for this host name too, as behind a proxy; may be repeated
+    /// Accept requests for this host name beside localhost and IP addresses, as behind a proxy; may be repeated
     #[arg(long = "allow-host", value_name = "NAME")]
     hosts: Vec<String>,
 
@@ -103,6 +188,12 @@ pub(crate) struct ServeOptions {
     webhook_secret: Vec<String>,
 
     /// The secrets that reactions name in URLs and headers, each with its hosts; a TOML file
+    ///
+    /// Plain `http` is allowed only for loopback, or for a host listed with its port. Definitions that use a missing
+    /// secret, or would send one elsewhere, are rejected.
+    ///
+    /// A secret needs at least 8 characters. It is inserted unescaped, so it can be a whole URL. If a response repeats
+    /// it, or a long token within it, failure reasons and commands show `[secret]` instead.
     #[arg(long, value_name = "FILE")]
     reaction_secrets: Option<PathBuf>,
 
@@ -123,14 +214,53 @@ pub(crate) struct ServeOptions {
     tls_clients: Option<PathBuf>,
 
     /// Accept only the requests that this file allows; `everview key` writes one
+    ///
+    /// A token without `kid` is checked against at most 32 keys.
+    ///
+    /// A token with an unknown key waits for a new fetch, up to 5 s longer after three in a row. Once a fetch shows
+    /// that a key was withdrawn, its connections end within 2 s.
+    ///
+    /// A shared secret is never fetched from a URL. Keys for encryption or other algorithms are ignored.
+    ///
+    /// In a claim, a string counts as a list of one, `null` as an empty list, and a number as a string. `scope`,
+    /// `scopes` and `scp` are split at spaces. Times may have fractions of a second.
+    ///
+    /// Roles can be the keys of an object, as in Zitadel, if their value is `true` or a non-empty object.
+    ///
+    /// For a claim such as `work_email`, the flag is `work_email_verified` or `work_emailVerified`; `email_verified`
+    /// counts too, unless `email` has another address.
+    ///
+    /// A shared secret needs 32 bytes for HS256, 48 for HS384 and 64 for HS512.
+    ///
+    /// If the issuer is unreachable, the server still starts, and retries every 5 s. Cached keys stay valid until the
+    /// server stops, and tokens with other keys get 503 `issuer-unreachable`.
+    ///
+    /// The dashboard's cookie is `Secure` with `--tls`, or if `Origin`, `X-Forwarded-Proto` or `Forwarded` says
+    /// `https`. Behind a proxy, it is restricted to the server's path, but there and with `--static`, every page of the
+    /// origin can use it. Logging out (`DELETE /login`) deletes the cookie and the cached events, and every tab asks
+    /// for a login again. The key stays valid. A tab does the same once its key is revoked or its token has expired.
+    ///
+    /// The URL of an issuer's keys needs `https`, except on the server's own machine. Each fetch is limited to 5 s and
+    /// 1 MiB, and follows no redirects.
     #[arg(long, value_name = "FILE")]
     access: Option<PathBuf>,
 
     /// Encrypt the log with the keys in this file; `everview log-key` makes them
+    ///
+    /// The log records each erasure, so an older secrets file cannot undo it. A restore preserves all erasures in the
+    /// backup and in the log that it replaces, but needs `--log-keys` for those of an earlier release. A backup and a
+    /// secrets file that both predate an erasure still reveal the subject.
     #[arg(long, value_name = "FILE")]
     log_keys: Option<PathBuf>,
 
     /// Keep the secrets of subjects in this file, instead of beside the keys
+    ///
+    /// Only one data folder, the owner, may destroy a log's secrets. If the owner is gone, as after you move a folder
+    /// or lose a log, the next copy that starts or erases takes its place. To replace an owner that still exists, stop
+    /// its server and rename its `log` folder.
+    ///
+    /// A copy wrongly takes a stopped owner for gone if it cannot see the owner's folder, as from another container, or
+    /// if only an earlier release has used that folder.
     #[arg(long, value_name = "FILE", requires = "log_keys", conflicts_with = "log")]
     log_subjects: Option<PathBuf>,
 
@@ -139,14 +269,36 @@ pub(crate) struct ServeOptions {
     unguarded: bool,
 
     /// The form of the lines on standard error
+    ///
+    /// With `--log-format json`, each line is an object with `timestamp`, `level`, `message` and further fields, and
+    /// scripts wait for the message "the node has started". Invalid options are still reported as text.
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = LineFormat::Text)]
     log_format: LineFormat,
 
     /// The least important lines that are written; `debug` has one for each request
+    ///
+    /// Repeated log lines are throttled to one every 15 s, after a burst of 10, or 3 for each status and code of failed
+    /// requests. `left_out` counts the skipped lines. `debug` lines are not throttled, and an app's `console` has its
+    /// own limit.
+    ///
+    /// If nothing reads the output, 4,096 lines are buffered, and further ones only counted.
+    ///
+    /// Metrics and logs are not exported over OTLP, and unlisted `OTEL_` variables have no effect.
+    ///
+    /// `error` reports a server that is not ready, a store that is unreachable, full or missing events, damage, and a
+    /// PostgreSQL source that has stopped or lost its slot. `warn` adds failovers, nodes that are down or have
+    /// differing views, rejected, failed or slow requests, quarantined events, notices and unusable files. `info` adds
+    /// the start and the stop, new leaders and definitions, reloaded files, recoveries and the `console` of deciders.
+    /// `debug` adds every request, including version conflicts, rejected commands and missing files.
+    ///
+    /// A request is slow if its response takes a second to begin, including the time to receive its body and wait for
+    /// `?after=`.
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = LineLevel::Info)]
     log_level: LineLevel,
 
     /// Test the settings, keys, certificates, the store and the source, change nothing, and exit
+    ///
+    /// A `note` marks a missing guarantee or something that was not tested. Any `failed` line makes the exit code 1.
     #[arg(long)]
     check: bool,
 

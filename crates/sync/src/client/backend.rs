@@ -162,6 +162,9 @@ pub enum BackendInput {
 }
 
 /// A backend's decision about a command.
+///
+/// As JSON, it is `{}` or `{ "rejected": "…" }`. A typed rejection also has `"rejection": { "type", "data" }`, and its
+/// data as `details` for JavaScript.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PushOutcome {

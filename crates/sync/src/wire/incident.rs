@@ -16,6 +16,15 @@ pub struct Incident {
     /// Its start.
     pub at_ms: u64,
     /// The cause in words, such as `A fell silent, B took over`.
+    ///
+    /// | message | cause |
+    /// |---|---|
+    /// | The log did not answer | no node could reach the store |
+    /// | The log took no writes | the store answered, but held up or refused all writes, as with a locked table or a full disk |
+    /// | its replica db2 did not answer | PostgreSQL waited for a synchronous replica, and this one was down or behind |
+    /// | The log changed its primary | PostgreSQL switched over within a second |
+    /// | zone b was lost | all its nodes were silent for 3 s or more, other than by a shutdown |
+    /// | No node is known to have run | the last running nodes have not reported, and may have kept running |
     pub cause: String,
     /// The time without writes; none if other nodes carried on.
     pub outage: Option<WriteOutage>,
@@ -46,6 +55,8 @@ pub struct StorePromotion {
     /// Its new timeline.
     pub timeline: u32,
     /// The nodes that may have answered writes which it lacks, and have not reported since.
+    ///
+    /// An ephemeral node that has lost its disk never reports, and the warning then ends after a day.
     pub unreported: Vec<String>,
 }
 

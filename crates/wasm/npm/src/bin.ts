@@ -46,10 +46,19 @@ build makes one file of an application and its imports, for everview serve --app
   --out FILE  the file to write; by default APP with the ending .js
   --watch     build again at each change; after an error, the file stays as it was
 
+  The file has a source map. The build rejects what the server could not load, such as Node.js modules. It also rejects
+  invalid SQL, commands without a decider, unavailable calls written directly in a decider, and events and fields that
+  the schemas in events lack. It does not check types.
+
 types writes the types of views and commands, for Everview.open<Types>(…).
 
   SOURCE      a module whose default export is from defineApp, a definitions file, or the address of a node
   --out FILE  the file to write; everview-types.ts by default
+
+  A value is a Cell if no schema describes it, as in database tables and views written as functions. Definitions files
+  and nodes have no event schemas: their table views get the types that the clauses imply, and their SQL views get
+  Cell. A node also knows the types of its PostgreSQL columns. Its command types require the fields that its deciders
+  need, and allow others.
 
 The variable EVERVIEW_TOKEN has the key or token for a node that needs one.
 Other commands, such as serve, are passed to the program everview. npx everview help lists them.`;

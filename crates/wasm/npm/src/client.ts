@@ -62,8 +62,11 @@ type TypedOptions<Types extends AppTypes, Type extends string> = SendOptions<Typ
 /**
  * Live tables over events, at any position of them.
  *
- * Its writes apply in the order of their calls, whether or not they are awaited. Each call throws `argument-invalid`
- * for an unknown option, and for an argument of the wrong kind.
+ * `add`, `send`, `resend`, `adopt`, `undo`, `redo` and `define` apply in the order of their calls, whether or not they
+ * are awaited, and `export` has the writes before it. Queries do not wait for a long `add`.
+ *
+ * Each call throws `argument-invalid` for an unknown option, and for an argument of the wrong kind. An option that is
+ * `undefined` counts as left out.
  */
 // biome-ignore lint/suspicious/noExplicitAny: it allows every name, and lets typed and untyped programs mix
 export class Everview<Types extends AppTypes = any> {
@@ -109,6 +112,8 @@ export class Everview<Types extends AppTypes = any> {
    * Unsent commands stay for the user's next visit, unless `discardUnsent` is true.
    *
    * Throws `commands-unsent` if some have stayed, `argument-invalid`, and the error of the storage.
+   *
+   * If the storage has no room to copy them, `forget` deletes only the events and rows, and throws `storage-failed`.
    */
   static async forget(keep: Keep, options?: ForgetOptions): Promise<void> {
     requireOptions(options, { discardUnsent: "boolean" });
@@ -222,6 +227,14 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `event-invalid`, `id-taken`, `argument-invalid`, `mapping-invalid`, `streams-diverged` with `streams`, and
    * `add-refused` while an Everview server or a backend is followed, or with `keep` but without `local`.
+   *
+   * An event without an `id` is never treated as a duplicate. Pass a large response as its bytes or its `body` rather
+   * than as parsed objects, which are slower. Live queries update at most every 50 ms during a long input, and have all
+   * its rows when `add` resolves. An event that the log has already is only counted in `duplicates`.
+   *
+   * A stream holds back all later writes until it ends, so its source must not await one. A command that waits is in
+   * `pending` unless it has `post`. Its `signal` or `withdraw` ends that wait with `aborted`, and `close` ends all with
+   * `closed`.
    */
   async add<Type extends EventName<Types> = EventName<Types>>(
     events:
@@ -256,6 +269,12 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `command-rejected` and `adoption-incomplete`, after which the local log opens as before. Also throws
    * `not-following`, `storage-failed` and `closed`.
+   *
+   * Commands that you send after the call come after the guest's events, unless the page ends before those show.
+   *
+   * After a failure, no later part is sent, and the local log takes writes again. The earlier parts stay in the
+   * account, even if the guest undoes them. The next `adopt` sends only the events that the account lacks, with new
+   * keys.
    */
   async adopt(keep: Keep): Promise<void> {
     requireKind(keep, "string or object", "keep");
@@ -268,6 +287,19 @@ export class Everview<Types extends AppTypes = any> {
    * Returns the local log without its undone events, or the confirmed events of a backend, as NDJSON that `add` imports.
    *
    * Throws `not-local`.
+   *
+   * When `add` imports it, a stream of the file has diverged if it has new events, and
+   *
+   * - it shares events with the log, but the new ones do not directly follow the log's last event of that stream, or
+   * - it shares none, although the log has the stream too, and one of its events comes from a command, or from an `add`
+   *   of objects without a `source`.
+   *
+   * Objects and files with a `mapping` are not checked, and neither are the exported rows of such files without a
+   * `name`.
+   *
+   * Resolve such a conflict on one device only: parse the lines of the other's export, and pass the events that you
+   * want to `add` as objects. The two logs then have these events in different orders. So let the other device start
+   * anew from an export of this one: call `Everview.forget`, open the app again, and add the file.
    */
   export(): Promise<ReadableStream<Uint8Array>> {
     return this.#link.run((loaded) => loaded.export());
@@ -441,8 +473,19 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Syncs with your own backend. Resolves when the views have its events, or those of `keep`. Throws as with a URL, and
-   * `follow-failed` for a malformed page.
+   * Syncs with your own backend. Resolves when the views have its events, or those of `keep`.
+   *
+   * Throws `argument-invalid`, also for `token` or a snapshot `start`. Throws `follow-failed` if a page, state or list
+   * of the first load is malformed or has the newest event first, or if `pull` does not advance; a single read during a
+   * reload throws that too. Throws `server-unreachable` once `pull` has failed three times and for 15 s.
+   *
+   * Once it has resolved, no failure ends the connection. Rows and commands stay, `db.connection.problem` has the
+   * cause, and the client retries with backoff. Another `follow` ends the first connection: waiting calls of `send`
+   * throw `closed`, and only `keep` still sends their commands.
+   *
+   * If a later page has events that cannot be taken, such as one with an unreadable time or a repeated id, `query` and
+   * `aggregate` throw `row-stale`, and `page` has a `doubt`; an outage causes neither. `history`, `why` and `diff`
+   * throw `row-stale` if `start` has no rows for the view, or for one that it reads.
    */
   follow<Cursor extends BackendCursor = string>(
     backend: Backend<Cursor, PullResult<Cursor>> | (Backend<Cursor, object> & { mapping: BackendMapping }),
@@ -480,6 +523,16 @@ export class Everview<Types extends AppTypes = any> {
    * Throws `command-invalid` with the `issues` of its schema, `command-rejected` with any `details`, `command-undecided`,
    * `command-breaks-view` with `view`, `column` and `value`, `aborted`, `closed`, `user-changed`, `server-refused`,
    * `not-following`, and what `post` throws.
+   *
+   * `send` and `add` copy their data when they are called, and store it as JSON. A text stays a text, also if it looks
+   * like JSON. A `bigint` stays an exact integer. A valid `Date`, or an object with `toJSON`, is stored as the result
+   * of `toJSON`. A list, an object, or a proxy of Vue or Svelte is stored as its items or its own fields, without those
+   * that are `undefined`.
+   *
+   * Anything else throws `argument-invalid`, with the path of the field, such as `lines.0.price`. That includes `NaN`,
+   * `Infinity`, an invalid `Date`, a `Map`, a `Set`, a `File`, a typed array, a promise, a function, a cycle, and an
+   * instance with only private fields. The same rule holds for queries, the events of deciders, and the pages of a
+   * backend.
    */
   async send<Answer, Name extends string = string, Type extends EventName<Types> = EventName<Types>>(
     type: CommandName<Types, Name>,

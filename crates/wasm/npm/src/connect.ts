@@ -23,6 +23,19 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
  *
  * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and `argument-invalid`, or the
  * code of the server's response if it refuses.
+ *
+ * Call `buildPast` after a long load, and `registerDecider` for optimistic updates. You can query, seek and fork a
+ * `Live`, but its log must match the server's. Reading other events into it closes the connection. `FollowOptions`
+ * describes its timeouts, filters and snapshots.
+ *
+ * ```ts
+ * await init();
+ * const live = await connect("http://localhost:4300");
+ * live.watch(({ status, position }) => console.log(status, position, live.rows("orders").total));
+ * const data = JSON.stringify({ customer: "ann", region: "north" });
+ * const outcome = await live.send({ type: "PlaceOrder", stream: "o-1", data, key: crypto.randomUUID() });
+ * live.free();
+ * ```
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(absoluteUrl);

@@ -26,6 +26,20 @@ let stopLast: (() => void) | undefined;
  *
  * Throws `argument-invalid`.
  *
+ * - The dashboard cannot inspect a page that has `Cross-Origin-Opener-Policy: same-origin`, or that uses `start:
+ *   "snapshot"` without `keep`.
+ *
+ * If the dashboard shows another source, the button brings it back. Either side can be reloaded. A what-if ends when
+ * the page takes back its events, and with a reload of the dashboard.
+ *
+ * | When | The page |
+ * |---|---|
+ * | You press **Go to live** in either window | is live |
+ * | The dashboard closes, or opens another source | is live, if it was held |
+ * | The dashboard shows a what-if | is live until you return to the log, if it was held |
+ * | Your program calls `seek` | is there, and takes writes as it does without a dashboard |
+ * | The page reloads while it is held | is held at the same position, with its new code |
+ *
  * @example
  * if (import.meta.env.DEV) inspect(db);
  */

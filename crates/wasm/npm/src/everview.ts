@@ -14,6 +14,8 @@ export * from "./index.js";
  * Loads the engine. Everything in this package but `Everview` throws until this is done. Calling it again
  * changes nothing.
  *
+ * Throws `not-loaded`. The input may be a URL, a `Response`, bytes or a `WebAssembly.Module`.
+ *
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
@@ -28,6 +30,14 @@ export function init(input?: Input | Promise<Input>): Promise<void> {
  *
  * Throws `command-undecided` if a rule throws, `argument-invalid` if it reads an option that is missing, and whatever
  * `events`, `row` or `rows` throw.
+ *
+ * `command` is what `push` got, and may come from a request unchecked. A stored event that cannot be read also throws
+ * `argument-invalid`, and an upcaster that fails `command-undecided`. The page then repeats such a command until you
+ * deploy a fix, unless you respond with a rejection. In a rule, `Date.now()` is the real clock, so read `time` from its
+ * context.
+ *
+ * With `writes`, the `subject` of an event may be another stream. Views, `unique`, `critical`, `slices` and reactions
+ * have no part in the decision.
  *
  * @example
  * const decision = await decide(app, request.body, { user: session.user, events: (stream) => store.read(stream) });

@@ -139,7 +139,12 @@ export class TestApp<Module = Unknown> {
     this.#node.responders.set(reaction, responder);
   }
 
-  /** Replaces the module by another version. The log stays. */
+  /**
+   * Replaces the module by another version. The log stays.
+   *
+   * A `TestApp` keeps the types of the definition that you opened. For the new ones, write
+   * `app as unknown as TestApp<typeof v2>`.
+   */
   async release(file: string | URL): Promise<void> {
     requireKind(file, "string or URL", "file");
     const built = await build(typeof file === "string" ? file : fileURLToPath(file.href));
@@ -149,7 +154,12 @@ export class TestApp<Module = Unknown> {
     await this.work();
   }
 
-  /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
+  /**
+   * Appends events without asking the rules. Throws for one that does not fit the application's `events`.
+   *
+   * The events get the first decider's `source`, and are caused by `developer`. For another sender or owner, send a
+   * command instead.
+   */
   async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
     const { events: schemas, deciders, tables } = this.#app;
     const all = (events as TestEvent<Unknown>[]).map((event) => {
@@ -189,12 +199,21 @@ export class TestApp<Module = Unknown> {
     } as TestUser<Module>;
   }
 
-  /** Returns the rows of a view over all events. */
+  /**
+   * Returns the rows of a view over all events.
+   *
+   * Of a public view, these are the rows that any visitor can read. Neither this nor a user's `rows` can read views
+   * that are functions.
+   */
   rows<Name extends string>(view: ViewName<Types<Module>, Name>): Promise<RowOf<Types<Module>, Name>[]> {
     return this.#rows(view, this.#node.issuer.token("developer", "admin")) as never;
   }
 
-  /** Sets the clock. It stops at each deadline and retry on the way, so that work is done at its own time. */
+  /**
+   * Sets the clock. It stops at each deadline and retry on the way, so that work is done at its own time.
+   *
+   * To see a recurring job after an outage, give it a time in the past.
+   */
   async setTime(time: Date | string): Promise<void> {
     requireKind(time, "string or Date", "time");
     const target = new Date(time).getTime();

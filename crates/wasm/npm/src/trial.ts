@@ -22,6 +22,10 @@ export interface TrialOptions {
  * ```ts
  * await db.follow("/everview", { token: trialToken("tester") });
  * ```
+ *
+ * Scripts can fetch a one-hour token from `GET /trial/token?user=tester`.
+ *
+ * A new `role` counts from the next connection on.
  */
 export function trialToken(user: string, options: TrialOptions = {}): () => Promise<string> {
   requireKind(user, "string", "user");

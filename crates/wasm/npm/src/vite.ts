@@ -35,6 +35,15 @@ const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\
  * ```ts
  * export default defineConfig({ plugins: [everview({ app: "app.ts" })] });
  * ```
+ *
+ * - The app definition is bundled for the server without your Vite settings, so define aliases with `paths` in
+ *   `tsconfig.json`. `import.meta.env` and `process.env` cause a warning, because they differ between client and
+ *   server.
+ * - The development server ignores the environment variables of `everview serve`, except `EVERVIEW_WEBHOOK_…` and
+ *   `EVERVIEW_REACTION_…`.
+ * - `npx` and `npm run` may not forward signals, so a script should stop the server by signalling the process group.
+ *
+ * If a framework runs several Vite servers in one process, as Nuxt does, they share one development server.
  */
 export function everview(options: DevOptions = {}): Plugin {
   requireOptions(options, DEV_OPTIONS);

@@ -1,4 +1,4 @@
-//! Running the commands in README.md and docs/reference/command-line.md.
+//! Running the commands in README.md and docs/explore/event-files.md.
 //!
 //! Every block fenced as `sh` must succeed in an empty folder, with an `everview` that is installed
 //! from the packaged crates. A line that serves a page runs at the root of the project until that
@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_mins(20);
 const TRACKER: &str = "cargo xtask tracker";
 
 pub(super) fn run(_: &mut Gate) -> Result<()> {
-    let readme = project::read("README.md")? + &project::read("docs/reference/command-line.md")?;
+    let readme = project::read("README.md")? + &project::read("docs/explore/event-files.md")?;
     let blocks = blocks(&readme);
     ensure!(!blocks.is_empty(), "README.md has no block of commands (```sh)");
     let programs = packaged::install()?;

@@ -312,6 +312,9 @@ impl Engine {
     /// it conflicts with views or upcasters that were registered since.
     ///
     /// The previous tables were kept, so only later events are folded.
+    ///
+    /// For this, replaced table views stay in memory until the next definition, and their strings stay longer. `memory`
+    /// includes them.
     #[doc(hidden)]
     pub fn undo_define(&mut self) -> bool {
         let Some(previous) = self.previous.take() else { return false };

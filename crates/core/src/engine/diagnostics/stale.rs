@@ -51,6 +51,37 @@ impl Engine {
     }
 
     /// Returns all rows that a view may have wrongly or may lack. A row may be listed several times.
+    ///
+    /// In a table view, a column's value counts as unknown if its expression fails, or if the quarantined events of one
+    /// key change it more than once.
+    ///
+    /// If the event's key is known, only that row is affected, or one row per element with `each`. If part of the key
+    /// is known, all rows that match that part are affected. If none of it is known, the event affects the rows that
+    /// other events of its stream touch, and rows whose key contains:
+    ///
+    /// - the stream's name;
+    /// - the value of an event field that has the name of a key column; or
+    /// - the string value of an event field that is not named after any column, because it may be a misspelt key, as in
+    ///   `{"usr":"ann"}` for the key `data.user`.
+    ///
+    /// If an upcaster rejects the event, or the view is written in Rust, only a `subject` part of the key is known.
+    /// Every column that the event may write is then unknown. In a view in Rust, a row is stale if its key occurs
+    /// anywhere in the event's data.
+    ///
+    /// In a derived view, it depends on the SQL:
+    ///
+    /// | The view uses | A stale source row affects |
+    /// |---|---|
+    /// | None of the affected columns | No rows, unless the source row may appear or disappear |
+    /// | Conditions, joins, subqueries | Rows that it contributes to, could contribute to, or could exclude |
+    /// | `GROUP BY` with aggregates | Groups that it is in or could enter |
+    /// | `DISTINCT`, `UNION` | Rows that could gain their first source row or lose their last |
+    /// | Window functions, `QUALIFY` | Its partition |
+    /// | `LIMIT`, `OFFSET` | All rows |
+    ///
+    /// - Except for a read of a table view by key, each check goes through all quarantined keys of the source views.
+    /// - After `Engine::restore`, any clause counts as possible for the row of a quarantined event. An event without a
+    ///   key makes the whole view stale unless its stream's events are available.
     pub fn stale_rows(&self, view: &str) -> Vec<StaleRow> {
         self.search_stale(view, &mut |_| {})
     }

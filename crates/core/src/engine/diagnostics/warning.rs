@@ -112,6 +112,16 @@ impl fmt::Display for Warning {
 impl Engine {
     /// Returns the warnings about all views. [`Engine::unmatched`] has misspelt names.
     ///
+    /// There is one when:
+    ///
+    /// - A view has failed.
+    /// - A future-dated event has emptied a view with `retain`. The event must be over a year ahead, or ahead by more
+    ///   than the retention time while most later events are dated before it.
+    /// - A view sorts numeric strings, or tests them against a number with `=`. The check samples the first 1,000 rows.
+    /// - Rows come from a snapshot that was written before their results were corrected.
+    /// - The struct of a view written in Rust has values that its rows cannot hold.
+    /// - An expression would mean something else in PostgreSQL.
+    ///
     /// ```
     /// for warning in everview::engine::Engine::default().warnings() {
     ///     eprintln!("{warning}");

@@ -65,6 +65,9 @@ impl Engine {
     /// A selection [within](Selection::within) some groups, or [without sources](Selection::without_sources),
     /// counts the stale rows of its view instead.
     ///
+    /// There are three correct rows and a count of 1 if the event that would create a fourth is quarantined.
+    /// Conditions, limits and offsets do not reduce the count.
+    ///
     /// ```
     /// use everview::engine::Engine;
     /// use everview::Selection;

@@ -44,6 +44,14 @@ pub(super) struct CommandsQuery {
 }
 
 /// Returns the latest commands of all nodes that run, also those that were not accepted.
+///
+/// Each server remembers 1,000 accepted commands and 1,000 others, with up to 500 characters per string. A restart, a
+/// compaction or an erasure clears the list.
+///
+/// Commands are not listed if they lacked a valid key or token, were rejected in the client, or went to your own API
+/// through `post`.
+    ///
+    /// In a cluster, the node asks the others with the caller's key.
 #[utoipa::path(
     get,
     path = "/application/commands",
@@ -96,6 +104,12 @@ pub(crate) fn note_refused(node: &Node, url: &Uri, user: &str, reason: String) {
 }
 
 /// Returns what a user sees, and why they see a stream or not. The audit records who asked about whom.
+///
+/// **View as** knows a token's role, groups and patterns only from the user's last request to this server. After a
+/// restart, an erasure, or requests from 2,000 other users, `caveats` says that they are unknown.
+///
+/// **View as** computes rows only for users who sync at most 20,000 events and 8 MiB, and not for views written in
+/// Rust.
 #[utoipa::path(
     post,
     path = "/application/view-as",

@@ -133,6 +133,25 @@ pub(super) struct AnswerQuery {
 }
 
 /// Computes what tiles show, for a dashboard that lacks the log.
+///
+/// Limited keys cannot use the board routes.
+///
+/// A number has no comparison if rows are dated in the future, or if the earlier range begins before the log and its
+/// rows by more than the average time between two events.
+///
+/// **Measure** is not offered for a saved board, or for one about a view of groups that you wrote.
+///
+/// Event time works only for sums and counts of table views. It needs every event, so such tiles usually wait until the
+/// tab has loaded the log.
+///
+/// An alert can use event time only if events just `add` to the column, the tile has no filter, and its groups are part
+/// of the key.
+///
+/// Until the tab has the log, the server computes one board at a time, for up to 10 s. Tiles share an eighth of its
+/// memory, at most 256 MiB. Joins and **Why** need memory for the rows that they read; grouping does not.
+    ///
+    /// Each tile's figures are in its `content`, such as `content.number.line.figure.value`. Write the value of a
+    /// filter as a string, as in the response; NULL is `–` there.
 #[utoipa::path(
     post,
     path = "/boards/tiles",

@@ -43,6 +43,27 @@ pub(super) struct SliceQuery {
 
 /// Returns the events of all streams that the key or token may read, as server-sent events, and
 /// tells when streams enter and leave.
+///
+/// Responses to a caller with a slice have the header `everview-slice`. The caller can also read `/definitions`,
+/// `/commands`, and the parts of `/cluster`, `/status` and `/views` that reveal nothing about others.
+///
+/// At each connection, the client reports what it has. It requests `GET /slice?after=CURSOR&sum=SUM`, with a checksum
+/// of its events. If the checksum matches the slice up to the cursor, the server continues from there. Otherwise it
+/// sends `compare` and ends the response.
+///
+/// After `compare`, the client sends `POST /slice?after=CURSOR` with its event count per stream, as in `{"issue-1":5}`.
+/// The server sends `left` with the streams to drop, and all missing events, even those before the cursor.
+///
+/// Both responses are server-sent events. An id such as `+5` advances the cursor by five positions. After `left` or
+/// `begin`, the client shows nothing new until `end` or the next checksum, so streams enter and leave together with
+/// their transaction. A stream that leaves `everyone` while a client is away also causes a `compare`.
+///
+/// The stream of a PostgreSQL row counts from its last insert. If its key is used again, the server sends `left` for
+/// it, and then the new row's events.
+///
+/// Heartbeats carry the cursor as `sent`, and a `sum` over the slice's events and the JSON that was sent. If the
+/// client's checksum differs, or its list of streams is too long for a request, it reloads the slice and increments
+/// `state.reloads`.
 #[utoipa::path(
     get,
     path = "/slice",

@@ -37,7 +37,10 @@ export interface EventToStore {
 
 type Awaitable<Value> = Value | PromiseLike<Value>;
 
-/** What a decision may read. A part can be left out unless a rule reads it. */
+/**
+ * What a decision may read. A part can be left out unless a rule reads it. The functions may be asynchronous, and must
+ * return values that JSON can hold. A rule runs again after each read of a row, and gets a `Date` as an ISO string.
+ */
 export interface DecideOptions {
   /** Returns all events of a stream, oldest first. */
   events(stream: string): Awaitable<readonly StoredEvent[]>;
@@ -45,7 +48,7 @@ export interface DecideOptions {
   user?: string | BackendUser | null | undefined;
   /** Returns the row of a view with a key, or undefined. */
   row?: ((view: string, key: RowKey) => Awaitable<object | null | undefined>) | undefined;
-  /** Returns the rows of a view in a range. */
+  /** Returns the rows of a view in a range, such as `{ gte: { day }, limit }`. */
   rows?: ((view: string, range: RowRange) => Awaitable<readonly object[]>) | undefined;
   /** The time of the command; by default, now. */
   time?: Date | undefined;

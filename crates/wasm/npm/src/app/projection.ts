@@ -60,6 +60,17 @@ interface ProjectionOptions<First, State, Event extends { type: string }, Key, C
  *
  * Throws `argument-invalid`.
  *
+ * - Instances of classes inside a state are not frozen, so do not mutate them. In a worker, a state cannot have
+ *   functions or instances of your own classes, and pages get copies of the rows.
+ * - The low-level `Engine` takes no projections.
+ * - A number from 10^38 on in one of the `columns` is an error of its event.
+ *
+ * In SQL, Dates are times, and lists, objects, Sets and Maps are JSON text. A missing field, `NaN` and `Infinity` are
+ * `NULL`. Floats become decimals with up to 18 places.
+ *
+ * Equal keys, such as `42` and `"42"`, name one row. A state that has an `id` of its own keeps it, but in conditions
+ * and SQL, `id` is always the key. `initial` must return new Maps and Sets each time.
+ *
  * @example
  * const orders = projection({ key: (event) => event.subject, evolve, columns: ["region", "total"] });
  */

@@ -4,7 +4,21 @@ import type { Each } from "./typing.js";
 
 type Names = string | readonly string[];
 
-/** A table whose rows become a view of the same name. */
+/**
+ * A table whose rows become a view of the same name.
+ *
+ * Their time is that of the commit, or of the copy for existing rows. Changing a key produces a delete and an insert,
+ * and updating only unlisted columns produces nothing. A row that starts or stops matching `where` is inserted or
+ * deleted. The condition is in Everview's SQL, and is rejected if a column's type would change its meaning.
+ *
+ * If a deleted key is used again, the new row has the same stream. A slice has that stream only from its last insert
+ * on, so its users see nothing of the earlier row. A comparison after a lost slot cannot tell such a row from a changed
+ * one, and records an update.
+ *
+ * A table's own `key` may be `citext` or `char(n)`. For such a `group`, select the expression in a SQL view. If the
+ * database did not answer at the deployment, or a migration has changed the type since, the views keep running, and a
+ * notice and `--check` name them.
+ */
 export interface SourceTable {
   /** The columns of its primary key. */
   key: Names;
@@ -14,11 +28,23 @@ export interface SourceTable {
   table?: string | undefined;
   /** The columns whose arrays and JSON reach programs as values, and not as strings. */
   json?: readonly string[] | undefined;
-  /** The labels of each enum column, in their order. Without them, the server supplies those of PostgreSQL. */
+  /**
+   * The labels of each enum column, in their order. Without them, the server supplies those of PostgreSQL.
+   *
+   * It writes a line such as `enums.priority = ["low", "high"]` into each release, and publishes a version of its own
+   * after a migration changes the labels. Your file stays as it is. A page takes the order from the server, and
+   * computes the table again if its app lacks it. Copy the line into the app to spare that work, and to have the order
+   * in tests.
+   */
   enums?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The name of a further column with each row's stream, for permissions. */
   stream?: string | undefined;
-  /** A condition in SQL on the listed columns. Other rows do not reach the log. */
+  /**
+   * A condition in SQL on the listed columns. Other rows do not reach the log.
+   *
+   * A change of it needs a new copy, for which a release waits up to 2 s. Until it is made, the whole table is stale,
+   * and public views hide its rows. Rows that the old `where` left out count as copied, however recent they are.
+   */
   where?: string | undefined;
   /**
    * A span such as "5 minutes". While the server lags behind the database for longer, its rows are stale. The default
@@ -32,10 +58,25 @@ export interface SourceTable {
   public?: boolean | undefined;
 }
 
-/** A table whose rows are events. */
+/**
+ * A table whose rows are events.
+ *
+ * A string that contains a JSON object is parsed.
+ */
 export interface EventTable {
   /** As for a plain table. Its views are then stale. */
   max_lag?: string | undefined;
+  /**
+   * | `layout` | id, type, stream, data, time | `order` | `tenant` |
+   * |---|---|---|---|
+   * | `emmett` | `message_id`, `message_type`, `stream_id`, `message_data`, `created` | `global_position` | `partition`, unless default |
+   * | `marten` | `id`, `type`, `stream_id`, `data`, `timestamp` | `seq_id` | `tenant_id`, unless default |
+   * | `message-db` | `id`, `type`, `stream_name`, `data`, `time` | `global_position` | |
+   * | `outbox` | `id`, `type`, `aggregateid`, `payload` | | `aggregatetype`, unless `map` has `subject` |
+   *
+   * `emmett` ignores stored commands and rows with `is_archived`, and `marten` ignores rows with `is_archived` or
+   * `is_skipped`.
+   */
   layout?: "emmett" | "marten" | "message-db" | "outbox" | undefined;
   /** The column for each part of an event, or a path into one. */
   map?: { [Part in "id" | "type" | "subject" | "time" | "data"]?: string } | undefined;

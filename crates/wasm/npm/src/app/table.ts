@@ -27,6 +27,8 @@ interface TableOptions<Field> {
  *
  * Throws `argument-invalid`.
  *
+ * `7` and `"7"` are one key. `db.ignored()` names a column that no row of a whole list has.
+ *
  * @example
  * const spendings = table<Spending>({ key: "id", columns: ["day", "cents"] });
  */

@@ -14,7 +14,12 @@ export interface Expected<EventType extends string = string> {
   data?: unknown;
 }
 
-/** A change of a row that a command is expected to cause. */
+/**
+ * A change of a row that a command is expected to cause.
+ *
+ * If neither `key`, `set` nor the stream names a row, `send` throws `argument-invalid`. A command's update stays until
+ * a list has come that was requested after its `push` had resolved.
+ */
 export type ExpectedRow<Name extends string = string, Row = Record<string, unknown>> = {
   table: Name;
   /** By default, the key that `set` has, or else the stream of the command. */
@@ -29,7 +34,12 @@ export interface Connection {
   readonly problem: string | undefined;
   /** The address of the Everview node that is followed, or the name of the backend. */
   readonly node?: string;
-  /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
+  /**
+   * Present while the log of a node is loaded, and while the engine is at least 1,000 events behind.
+   *
+   * Both numbers are positions in the server's log, even with partial sync or a filter. Live queries update less often
+   * meanwhile.
+   */
   readonly progress?: LoadProgress;
   /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
   readonly past?: LoadProgress;
@@ -77,7 +87,25 @@ export interface Added extends Pick<Intake, "accepted" | "duplicates" | "refused
   disorder?: string;
 }
 
-/** The parts of a page's application that another release has changed. A reload should bring that. */
+/**
+ * The parts of a page's application that another release has changed. A reload should bring that.
+ *
+ * Any change to the text of a SQL view makes its clients outdated. New views, indexes, permissions, reactions and
+ * deciders do not. A new column is harmless only if it has no `type` and just counts, copies a field or sets a
+ * constant.
+ *
+ * With `keep`, a client remembers offline that it is outdated, but learns of new releases only when it reconnects.
+ * Detection requires an `app` with `views` or `tables`. A client with neither uses the server's views.
+ *
+ * A backend and a local log have no definitions to compare, so the page sets aside the events of later releases that it
+ * cannot read. With a backend, these are the events that arrive after the page has caught up. In a local log, they are
+ * those of a release that first opened the log after this one. Any change to views, upcasters, deciders or `events`
+ * makes a new release.
+ *
+ * Earlier events are history, and so are files that a local app adds. They are read even if they fail a schema that you
+ * have tightened since, and are set aside only for a higher version, or if they have a new field in place of a required
+ * one, such as `cents` for `euros`.
+ */
 export interface Outdated {
   /** The views that the page has read, and whose rows would differ in that release. */
   readonly views: readonly string[];

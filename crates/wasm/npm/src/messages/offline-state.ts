@@ -50,7 +50,21 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "reject
   readonly details?: any;
 }
 
-/** The state of the storage of `keep`. */
+/**
+ * The state of the storage of `keep`.
+ *
+ * The storage is unusable, and new commands show without being `isKept`, when:
+ *
+ * - The browser denies storage, or the page is served from neither HTTPS nor localhost.
+ * - The storage is full. No more events are written during this visit. Commands are still stored if they fit, if
+ *   necessary by deleting the stored events and cached rows.
+ * - The browser has closed the storage, as Safari does in background tabs. The client reopens it and stores the waiting
+ *   commands.
+ * - The storage was deleted while the page was open.
+ * - A newer release of Everview wrote the storage. The commands in it are left for that release.
+ *
+ * Damaged or evicted events are downloaded again, with a `problem` but the status `kept`.
+ */
 export interface StorageState {
   /** `memory` means that some or all of the data is not in the storage. */
   readonly status: "kept" | "memory";

@@ -5,7 +5,25 @@ import { appliedShared, certainRows, type Summary, summaryOf } from "../messages
 import { shareValue } from "../messages/share-value.js";
 import { fromJson, type JsonCell, type Table } from "../messages/table.js";
 
-/** The rows of a live query, with what is known about them. */
+/**
+ * The rows of a live query, with what is known about them.
+ *
+ * When a hook's query changes, the hook sets `isLoading` and shows the previous rows until the new ones are ready. It
+ * starts empty only if you change `db`, `view`, `dates` or the part of a `SELECT` before `WHERE`.
+ *
+ * A list that React's `Activity` or Vue's `KeepAlive` hides keeps its rows, and so the state of their components. In
+ * React, the hook sets `isLoading` when it shows again, until it has the present rows.
+ *
+ * In React, a value such as `new Date()` in a query makes it change at every rendering. The hook then settles on the
+ * rows of its last value, but runs the query anew whenever the component renders, so keep such a value in state. If the
+ * rows differ each time too, or `db` is created during rendering, the hook throws `query-unstable`.
+ *
+ * React and Vue treat the error of a query as an error of the component. Svelte's `useLive` becomes empty, and the
+ * error is uncaught.
+ *
+ * `stale` and `leftOut: { rows, reason }` count all stale and uncomputable rows behind a query, whether they may match
+ * or not.
+ */
 export interface LiveResult<Row> extends Summary {
   readonly rows: readonly Row[];
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */

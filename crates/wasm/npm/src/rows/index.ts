@@ -27,7 +27,12 @@ export interface RowsOptions {
   rows?: readonly SavedRows[] | undefined;
 }
 
-/** The rows of a node's views, as they change. Each live query has a connection. */
+/**
+ * The rows of a node's views, as they change. Each live query has a connection.
+ *
+ * A query reconnects with a new token if the old one is rejected. `connection` reports the worst status among the
+ * queries. If every node rejects the query or the key, reading `rows` throws the error until a retry succeeds.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: it allows every name, as for `Everview`
 export class Rows<Types extends AppTypes = any> {
   #nodes: string[];

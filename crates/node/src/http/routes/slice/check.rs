@@ -52,6 +52,10 @@ pub(in crate::http) struct SliceCheckResponse {
 }
 
 /// Compares a follower's views in Rust with those that the node folds from the same slice.
+///
+/// `POST /slice/check` reports which of a client's Rust views are outdated, by their columns, event types and digests.
+/// It skips the digests above 20,000 events, 8 MiB or 2 s, while such checks take 5% of the server's time, or if built
+/// with `panic = "abort"`.
 #[utoipa::path(
     post,
     path = "/slice/check",

@@ -41,6 +41,14 @@ pub(in crate::http) struct SnapshotQuery {
 }
 
 /// Returns a snapshot of the table views, folded from the events that the key or token may read.
+///
+/// `GET /slice/snapshot` returns the table views for a first visit, which `/views` recommends with `everview-start:
+/// snapshot`. The client derives its checksum from the snapshot's streams and continues after `everview-cursor`, so it
+/// detects an outdated snapshot.
+///
+/// With `Accept: application/octet-stream; padded=1`, a snapshot that is not ready after a second comes without
+/// `everview-cursor`. The server sends a line feed every second, and then either the line `CURSOR DIGEST` and the
+/// snapshot, or a line with the reason why there is none.
 #[utoipa::path(
     get,
     path = "/slice/snapshot",
