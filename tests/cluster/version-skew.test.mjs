@@ -56,7 +56,7 @@ const opens = (node) =>
     return found.every((status) => status < 300) || Promise.reject(found);
   });
 const closes = (node) =>
-  until("it is not ready", async () => /cannot read the def/.test((await node.ask("/readyz")).text));
+  until("it is not ready", async () => /cannot read or build the def/.test((await node.ask("/readyz")).text));
 
 test("in a cluster of mixed releases", async (context) => {
   const shop = new Shop();
@@ -119,6 +119,24 @@ test("in a cluster of mixed releases", async (context) => {
     await until("A has tried them", () => a.said.includes("no view `in_rust`"));
     await opens(a);
   });
+
+  const WITHDRAWALS = {
+    "a public view": READABLE.replace("public = true", ""),
+    "the rows of a public view": READABLE.replace("SELECT region FROM orders", "$& WHERE region <> 'north'"),
+    "a membership": READABLE.replace(/^members = .*/m, `members = "SELECT 'nobody', 'north'"`),
+  };
+  for (const [part, text] of Object.entries(WITHDRAWALS)) {
+    await context.test(`a node that lacks a view in Rust does not go on granting ${part}`, async () => {
+      assert.notEqual(text, READABLE);
+
+      await share(store, `${text}[views.later]\nsql = 'SELECT * FROM in_rust'`);
+
+      await closes(a);
+      assert.deepEqual(await statuses(a), Array(8).fill(503));
+      await share(store, READABLE);
+      await opens(a);
+    });
+  }
 
   await context.test("a leader hands over to a newer node, and a client outlasts the closing", async (context) => {
     const live = await connect(a.url, { token: token("ann") });

@@ -21,8 +21,8 @@ pub(crate) enum NodeFailure {
     #[error("the shared log does not answer")]
     OutOfTouch,
     #[error(
-        "Everview {VERSION} cannot read the definitions in force, so this node's slices and public \
-         views are closed: upgrade it, or roll the definitions back"
+        "Everview {VERSION} cannot read or build the definitions in force, so this node's slices and \
+         public views are closed: upgrade it, give it more memory, or roll the definitions back"
     )]
     UnreadableDefinitions,
     #[error("{0}")]

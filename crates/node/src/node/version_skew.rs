@@ -1,13 +1,14 @@
 //! Definitions that are newer than a node, as during a rolling upgrade.
 //!
 //! Such definitions may have withdrawn any permission. So a node that cannot read them is not ready, and gives
-//! users and visitors nothing, until it has built the views of later ones. A release warns of the nodes to which
-//! that may happen.
+//! users and visitors nothing, until it has built the views of later ones. The same holds for a node that lacks the
+//! memory or a view in Rust for them, unless they only add views. A release warns of the nodes that may be too old.
 
 use std::time::Instant;
 
-use everview_core::{DefineProblem, SqlProblem, UpcasterProblem};
+use everview_core::{DefineProblem, Definitions, SqlProblem, UpcasterProblem};
 use everview_protocol::release::Mistake;
+use everview_sync::definitions::{ParsedDefinitions, ViewRole};
 use everview_sync::wire::{MemberReport, MemberRole};
 
 use super::{Node, ReplaceError};
@@ -19,7 +20,7 @@ use crate::rules::AppModule;
 use crate::writer::ClusterJob;
 
 impl Node {
-    /// Returns true from definitions that the node cannot read until it has the views of later ones.
+    /// Returns true from definitions that the node cannot use until it has the views of later ones.
     pub(crate) fn has_unreadable_definitions(&self) -> bool {
         *self.unreadable_definitions.borrow()
     }
@@ -35,19 +36,28 @@ impl Node {
         let mut shared = cluster.definitions.subscribe();
         shared.mark_changed();
         while shared.changed().await.is_ok() {
-            match self.take_over(|| shared.borrow_and_update().clone()).await {
-                Some(error) if self.is_unreadable(&error) => {
-                    self.unreadable_definitions.send_replace(true);
-                }
+            let mut text = None;
+            let latest = || {
+                text.clone_from(&shared.borrow_and_update());
+                text.clone()
+            };
+            let error = self.take_over(latest).await;
+            let Some(text) = text else { continue };
+            let is_closed = match error {
+                Some(error) if self.is_unreadable(&error) => Some(true),
+                Some(_) => self.has_outdated_permissions(&text, true).await,
                 // The old views, with their permissions, serve reads until the new ones are complete.
-                None if self.has_unreadable_definitions() => tokio::select! {
+                None => tokio::select! {
                     biased;
-                    _ = shared.changed() => shared.mark_changed(),
-                    is_built = self.views_built() => {
-                        self.unreadable_definitions.send_replace(!is_built);
+                    _ = shared.changed() => {
+                        shared.mark_changed();
+                        None
                     }
+                    () = self.build_ends() => self.has_outdated_permissions(&text, false).await,
                 },
-                _ => {}
+            };
+            if let Some(is_closed) = is_closed {
+                self.unreadable_definitions.send_replace(is_closed);
             }
         }
     }
@@ -76,16 +86,23 @@ impl Node {
         }
     }
 
-    /// Waits for the end of a build of views. Returns false if it has failed.
-    async fn views_built(&self) -> bool {
+    /// Waits for the end of a build of views.
+    async fn build_ends(&self) {
         // After this task, the state shows a build that has begun before.
         let _ = self.views.run_on_latest(|_| ()).await;
         let _ = self.views.states().wait_for(|state| state.building.is_none()).await;
-        let wanted = self.parsed_definitions().await;
-        self.views
-            .run_on_latest(move |engine| *engine.definitions() == wanted.views)
-            .await
-            .unwrap_or(false)
+    }
+
+    /// Returns true if the views of a text could not be built, and those that serve may grant something else. Returns
+    /// none if a later release has taken their place, which then decides.
+    async fn has_outdated_permissions(&self, text: &str, is_refused: bool) -> Option<bool> {
+        let Ok(wanted) = ParsedDefinitions::new(text) else { return Some(true) };
+        let compared = self.views.run_on_latest(move |engine| {
+            let has_failed = is_refused || engine.build_error().is_some();
+            (has_failed || *engine.definitions() == wanted.views)
+                .then(|| !only_adds_views(engine.definitions(), &wanted.views))
+        });
+        compared.await.unwrap_or(Some(true))
     }
 
     /// Lets a newer standby lead if this node leads and cannot read the definitions. Otherwise all nodes would go
@@ -139,6 +156,14 @@ impl Node {
         };
         all.filter(|(version, _)| *version < needed).map(warning).collect()
     }
+}
+
+/// Returns true if definitions grant exactly what earlier ones did, since they differ only in further ordinary views.
+fn only_adds_views(old: &Definitions, new: &Definitions) -> bool {
+    let is_harmless = |name| old.view(name).is_some() || ViewRole::of(name) == ViewRole::Declared;
+    old.upcasters == new.upcasters
+        && old.views.iter().all(|(name, view)| new.view(name) == Some(view))
+        && new.views.iter().all(|(name, _)| is_harmless(name))
 }
 
 fn version_of(node: &MemberReport) -> Option<EverviewVersion> {
