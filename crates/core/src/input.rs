@@ -91,7 +91,7 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// Cuts an input into records and reads their envelopes. It holds at most one record in memory,
 /// apart from the first bytes of the input, from which it detects the input's form.
 ///
-/// In Rust, a `Reader` decides by its first chunk, unless you wait for `Reader::settle`.
+/// It detects the form from its first chunk alone, unless you wait for [`Reader::settle`].
 #[derive(Debug, Clone)]
 pub struct Reader {
     format: Format,

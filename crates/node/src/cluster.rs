@@ -188,8 +188,8 @@ pub struct SharedLog {
 
     /// Show the log this client certificate; a certificate and its private key, in PEM
     ///
-    /// Otherwise the node connects without one, and retries with its `--tls` certificate if the store rejects the
-    /// connection.
+    /// Without this option, the node connects without one, and retries with its `--tls` certificate if the store
+    /// rejects the connection.
     #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log"))]
     log_certificate: Option<Vec<PathBuf>>,
 

@@ -207,8 +207,8 @@ enum Command {
     /// Without --map, a field under any name is proposed as the type if its few values read like actions, such as
     /// `opened` and `login`, or if nearly all streams begin or end with the same one.
     ///
-    /// Both must be top-level fields. The record gains a field `Date+Time` with the joined text. An empty date gives no
-    /// time, and an empty clock gives midnight.
+    /// In `--map time=Date+Time`, both must be top-level fields. The record gains a field `Date+Time` with the joined
+    /// text. An empty date gives no time, and an empty clock gives midnight.
     ///
     /// Amounts such as `$12.75`, `12,75 €`, `(12.75)`, `12.75-`, `+12.75` and `−12.75` are numbers, unless their column
     /// begins with several currencies, or has another one than in an earlier file. It then stays text, as does a later
@@ -223,8 +223,8 @@ enum Command {
     /// such as `X-Forwarded-For`. A request that is not HTTP has the method `-`. The escapes of Apache and nginx are
     /// decoded.
     ///
-    /// A pattern sets the order of day, month and year, and accepts any separators. A year of two digits is one from
-    /// 1970 to 2069.
+    /// A pattern in `--time-format` sets the order of day, month and year, and accepts any separators. A year of two
+    /// digits is one from 1970 to 2069.
     Replay(replay::ReplayOptions),
     /// Replay a capsule and check that its views are the same, or make one
     Capsule(capsule::CapsuleOptions),

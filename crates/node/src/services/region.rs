@@ -120,8 +120,8 @@ pub struct Region {
 
     /// The region that does the work of reactions and resolves conflicts; the nodes of both name the same one
     ///
-    /// This region also resolves conflicts. The other one passes such a request on with the operator's key or token, so
-    /// both must accept it. While it cannot reach the deciding region, it answers 503 `region-unavailable`.
+    /// The other region passes a request to resolve a conflict on to this one, with the operator's key or token, so
+    /// both must accept it. While it cannot reach this one, it answers 503 `region-unavailable`.
     ///
     /// After a takeover, each job has the id that it had in the first region, so commands count once, and a receiver
     /// can recognise a repeated webhook. Its body is made anew from the current row. A webhook that was due longer ago

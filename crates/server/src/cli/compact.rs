@@ -337,9 +337,9 @@ pub(super) struct ScheduleOptions {
     /// The old logs are in `archives/1`, `archives/2` and so on in the data folder. A node refuses to compact if
     /// `archives` is on another file system.
     ///
-    /// For that, an encrypted log keeps about 80 bytes for each dropped stream. An import into an empty folder or store
-    /// takes these records and their secrets along, also to new keys. The archives then need their own keys and the
-    /// target's secrets, so delete the source's secrets.
+    /// So that erasures still reach them, an encrypted log keeps about 80 bytes for each dropped stream. An import into
+    /// an empty folder or store takes these records and their secrets along, also to new keys. The archives then need
+    /// their own keys and the target's secrets, so delete the source's secrets.
     #[arg(long, value_name = "COUNT", requires = "compact_before")]
     compact_archives: Option<usize>,
 }

@@ -30,9 +30,10 @@ use super::running_node::{NodeError, RunningNode};
 /// `views`, for the whole batch. A row with the stream's name in its key counts only if it appears. `views` is `null`
 /// for a limited key, or if the server lacked memory for a second copy of its views.
 ///
-/// The log keeps the row of each request, and up to 240 characters of each failure or rejection reason. These become
-/// unreadable when you erase the stream of the triggering event, or a stream whose name is in the row's key, among its
-/// first 256 strings, or in the reason. A job whose request is gone waits for an operator if its row remains.
+/// The log keeps the row of each request that a reaction has sent, and up to 240 characters of each failure or
+/// rejection reason. These become unreadable when you erase the stream of the triggering event, or a stream whose name
+/// is in the row's key, among its first 256 strings, or in the reason. A job whose request is gone waits for an
+/// operator if its row remains.
 ///
 /// A row can also hold data of a stream that it does not name, as in an aggregate. So unless the view is a table view
 /// keyed by `subject`, any erasure hides the reaction's earlier reasons, and a stored request is repeated only if its

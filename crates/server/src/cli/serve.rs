@@ -128,9 +128,8 @@ pub(crate) struct ServeOptions {
 
     /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate, a new node begins with a week of orders and goes on at their pace; any other takes 5
     ///
-    /// Without a rate, the server fills an empty log with a week of past orders, and continues with at most one command
-    /// every two seconds. A log with other events, or a server with reactions, `--log` or `--region`, gets 5 commands
-    /// per second and no past orders.
+    /// That pace is at most one command every two seconds. A log with other events, or a server with reactions, `--log`
+    /// or `--region`, gets 5 commands per second and no past orders.
     #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
     #[expect(
         clippy::option_option,
@@ -171,7 +170,9 @@ pub(crate) struct ServeOptions {
     site: Option<PathBuf>,
 
     #[arg(long = "allow-origin", value_name = "ORIGIN")]
-    #[arg(help = "Allow pages of this origin, such as https://shop.example, without * or a path; may be repeated")]
+    #[arg(
+        help = "Allow pages of this origin, such as https://shop.example, without * or a path; may be repeated"
+    )]
     origins: Vec<String>,
 
     /// Accept requests for this host name beside localhost and IP addresses, as behind a proxy; may be repeated
@@ -227,8 +228,9 @@ pub(crate) struct ServeOptions {
     ///
     /// Roles can be the keys of an object, as in Zitadel, if their value is `true` or a non-empty object.
     ///
-    /// For a claim such as `work_email`, the flag is `work_email_verified` or `work_emailVerified`; `email_verified`
-    /// counts too, unless `email` has another address.
+    /// A claim of an address that names users or groups counts only if it is marked as verified. For one such as
+    /// `work_email`, the flag is `work_email_verified` or `work_emailVerified`; `email_verified` counts too, unless
+    /// `email` has another address.
     ///
     /// A shared secret needs 32 bytes for HS256, 48 for HS384 and 64 for HS512.
     ///

@@ -113,7 +113,8 @@ export class Everview<Types extends AppTypes = any> {
    *
    * Throws `commands-unsent` if some have stayed, `argument-invalid`, and the error of the storage.
    *
-   * If the storage has no room to copy them, `forget` deletes only the events and rows, and throws `storage-failed`.
+   * If the storage has no room to copy the unsent commands, `forget` deletes only the events and rows, and throws
+   * `storage-failed`.
    */
   static async forget(keep: Keep, options?: ForgetOptions): Promise<void> {
     requireOptions(options, { discardUnsent: "boolean" });

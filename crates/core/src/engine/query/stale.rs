@@ -65,8 +65,8 @@ impl Engine {
     /// A selection [within](Selection::within) some groups, or [without sources](Selection::without_sources),
     /// counts the stale rows of its view instead.
     ///
-    /// There are three correct rows and a count of 1 if the event that would create a fourth is quarantined.
-    /// Conditions, limits and offsets do not reduce the count.
+    /// For example, a view has three correct rows and a count of 1 if the event that would create a fourth is
+    /// quarantined.
     ///
     /// ```
     /// use everview::engine::Engine;

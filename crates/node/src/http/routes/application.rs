@@ -50,8 +50,8 @@ pub(super) struct CommandsQuery {
 ///
 /// Commands are not listed if they lacked a valid key or token, were rejected in the client, or went to your own API
 /// through `post`.
-    ///
-    /// In a cluster, the node asks the others with the caller's key.
+///
+/// In a cluster, the node asks the others with the caller's key.
 #[utoipa::path(
     get,
     path = "/application/commands",

@@ -94,8 +94,8 @@ impl BatchCommand {
 }
 
 /// Decides commands in order, each on its own. It ends after a second, and before one that may succeed later.
-    ///
-    /// It takes up to 1,000 commands. Each has the same permissions, rate limit and response as if it was sent alone.
+///
+/// It takes up to 1,000 commands. Each has the same permissions, rate limit and response as if it was sent alone.
 #[utoipa::path(
     post,
     path = "/commands",

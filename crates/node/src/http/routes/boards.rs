@@ -149,9 +149,9 @@ pub(super) struct AnswerQuery {
 ///
 /// Until the tab has the log, the server computes one board at a time, for up to 10 s. Tiles share an eighth of its
 /// memory, at most 256 MiB. Joins and **Why** need memory for the rows that they read; grouping does not.
-    ///
-    /// Each tile's figures are in its `content`, such as `content.number.line.figure.value`. Write the value of a
-    /// filter as a string, as in the response; NULL is `–` there.
+///
+/// Each tile's figures are in its `content`, such as `content.number.line.figure.value`. Write the value of a
+/// filter as a string, as in the response; NULL is `–` there.
 #[utoipa::path(
     post,
     path = "/boards/tiles",

@@ -69,44 +69,44 @@ pub(super) struct ChangesQuery {
 /// has `reset` and the `columns`. A slow client gets the net changes since its last event, or all rows again.
 /// Events with the name `changes` have rows by their keys, and those named `rows` a list in order. A reader
 /// to whom the view is only public always gets `rows`.
-    ///
-    /// | Field | Meaning |
-    /// |---|---|
-    /// | `position` | position of the rows, also the message's id |
-    /// | `digest` | digest of the whole view |
-    /// | `reset` | `true` if the message replaces all rows, otherwise absent |
-    /// | `columns` | column names, sent with `reset` |
-    /// | `changes` | each row's `key` (a hash if it is hidden), and its values `before` and `after` as arrays; `null` for no row |
-    /// | `stale` | as in a query, in every message while above 0 |
-    ///
-    /// A query with a subquery, or of a view that the caller may read only because it is public, always gets a sorted
-    /// list of at most 1,000 rows. A longer result gets `rows-too-large`, so set a `limit`.
-    ///
-    /// `where` filters rows as in a query. There is a keep-alive comment every 15 s, or every `heartbeat` milliseconds,
-    /// from 100 (for visitors, 1,000) to 60,000. A `source` message is false while replication from PostgreSQL is
-    /// behind.
-    ///
-    /// A `problem` message carries an error and ends the response. A `status` of 503 means that the rows may be
-    /// outdated, as during a store outage, and the browser reconnects until they are current. It also reconnects after 429.
-    /// After any other status, as when the view is gone, the server rejects the reconnection.
-    ///
-    /// If only `stale` has changed, `changes` is empty.
-    ///
-    /// ```text
-    /// event: rows
-    /// data: {"position":7,"rows":[{"from":0,"to":2},["order-9","north",450],{"from":3,"to":5}]}
-    /// ```
-    ///
-    /// `rows` describes the whole new list. Each item is either a row or a range to copy from the previous list, with
-    /// `to` exclusive. `position`, `reset`, `columns`, `count`, `errors`, `error` and `stale` mean the same as in
-    /// `changes` and in a query. With `errors` or `stale`, `"unaffected":true` says that none of those rows may match
-    /// the query.
-    ///
-    /// An integer that JavaScript would round is sent as `{"integer":"9007199254740993"}`. The same applies inside
-    /// nested rows, whose objects are wrapped as `{"object":{…}}`.
-    ///
-    /// A client more than 32 messages behind receives all rows again. After a restart, the first message waits until
-    /// the server has applied its log.
+///
+/// | Field | Meaning |
+/// |---|---|
+/// | `position` | position of the rows, also the message's id |
+/// | `digest` | digest of the whole view |
+/// | `reset` | `true` if the message replaces all rows, otherwise absent |
+/// | `columns` | column names, sent with `reset` |
+/// | `changes` | each row's `key` (a hash if it is hidden), and its values `before` and `after` as arrays; `null` for no row |
+/// | `stale` | as in a query, in every message while above 0 |
+///
+/// A query with a subquery, or of a view that the caller may read only because it is public, always gets a sorted
+/// list of at most 1,000 rows. A longer result gets `rows-too-large`, so set a `limit`.
+///
+/// `where` filters rows as in a query. There is a keep-alive comment every 15 s, or every `heartbeat` milliseconds,
+/// from 100 (for visitors, 1,000) to 60,000. A `source` message is false while replication from PostgreSQL is
+/// behind.
+///
+/// A `problem` message carries an error and ends the response. A `status` of 503 means that the rows may be
+/// outdated, as during a store outage, and the browser reconnects until they are current. It also reconnects after 429.
+/// After any other status, as when the view is gone, the server rejects the reconnection.
+///
+/// If only `stale` has changed, `changes` is empty.
+///
+/// ```text
+/// event: rows
+/// data: {"position":7,"rows":[{"from":0,"to":2},["order-9","north",450],{"from":3,"to":5}]}
+/// ```
+///
+/// `rows` describes the whole new list. Each item is either a row or a range to copy from the previous list, with
+/// `to` exclusive. `position`, `reset`, `columns`, `count`, `errors`, `error` and `stale` mean the same as in
+/// `changes` and in a query. With `errors` or `stale`, `"unaffected":true` says that none of those rows may match
+/// the query.
+///
+/// An integer that JavaScript would round is sent as `{"integer":"9007199254740993"}`. The same applies inside
+/// nested rows, whose objects are wrapped as `{"object":{…}}`.
+///
+/// A client more than 32 messages behind receives all rows again. After a restart, the first message waits until
+/// the server has applied its log.
 #[utoipa::path(
     get,
     path = "/views/{view}/changes",

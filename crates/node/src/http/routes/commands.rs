@@ -77,11 +77,11 @@ pub(super) struct AcceptedCommand {
 }
 
 /// Decides a command and appends its events.
-    ///
-    /// A key may have 255 bytes, or 233 if a user with a slice sends it.
-    ///
-    /// The command's events get the ids `command/KEY/1`, `command/KEY/2` and so on, or `stream/STREAM/VERSION` without
-    /// a key. If an id is taken, the server appends `~` and 16 hexadecimal digits.
+///
+/// A key may have 255 bytes, or 233 if a user with a slice sends it.
+///
+/// The command's events get the ids `command/KEY/1`, `command/KEY/2` and so on, or `stream/STREAM/VERSION` without
+/// a key. If an id is taken, the server appends `~` and 16 hexadecimal digits.
 #[utoipa::path(
     post,
     path = "/commands/{type}",

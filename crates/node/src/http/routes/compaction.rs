@@ -36,11 +36,11 @@ pub(super) struct CompactionBody {
 
 /// Replaces the node's log by one without old events, unless a view would change. Positions begin at 1 again, and
 /// followers load once more. The response comes when it is done.
-    ///
-    /// Requests wait only for the final switch, and new jobs also for the webhooks that are running then.
-    ///
-    /// A compaction starts over after an erasure or new definitions, or if a stream that it was going to drop gets an
-    /// event or comes to match `keep`. It gives up after three attempts. If nothing can be dropped, the log stays.
+///
+/// Requests wait only for the final switch, and new jobs also for the webhooks that are running then.
+///
+/// A compaction starts over after an erasure or new definitions, or if a stream that it was going to drop gets an
+/// event or comes to match `keep`. It gives up after three attempts. If nothing can be dropped, the log stays.
 #[utoipa::path(
     post,
     path = "/compactions",

@@ -39,16 +39,16 @@ pub(super) struct ConflictsQuery {
 }
 
 /// Returns the conflicts between two regions, the latest first, and how the regions compare.
-    ///
-    /// Each event is paired with the first such event that it had not seen, so ten writes on each side of one stream
-    /// give 19 conflicts.
-    ///
-    /// | Outcome | Meaning |
-    /// |---|---|
-    /// | `both-count` | Both events apply, as with two withdrawals. |
-    /// | `overwritten` | The later event has overwritten the `column` of the row that `view` and `key` name. |
-    /// | `deleted`, `recreated` | The later event has deleted that row, or brought it back. |
-    /// | `superseded` | Both events have one id or key, so only the earlier one counts. |
+///
+/// Each event is paired with the first conflicting event that it had not seen, so ten writes on each side of one
+/// stream give 19 conflicts.
+///
+/// | Outcome | Meaning |
+/// |---|---|
+/// | `both-count` | Both events apply, as with two withdrawals. |
+/// | `overwritten` | The later event has overwritten the `column` of the row that `view` and `key` name. |
+/// | `deleted`, `recreated` | The later event has deleted that row, or brought it back. |
+/// | `superseded` | Both events have one id or key, so only the earlier one counts. |
 #[utoipa::path(
     get,
     path = "/conflicts",
@@ -80,9 +80,9 @@ pub(super) struct ResolveQuery {
 }
 
 /// Resolves a conflict once, for both regions. A command that corrects it is decided in the same step.
-    ///
-    /// The command's events and the resolution are one transaction. A rejected correction leaves the conflict open, and
-    /// is decided anew when you send it again.
+///
+/// The command's events and the resolution are one transaction. A rejected correction leaves the conflict open, and
+/// is decided anew when you send it again.
 #[utoipa::path(
     post,
     path = "/conflicts/resolve",

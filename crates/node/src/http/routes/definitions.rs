@@ -62,10 +62,10 @@ pub(super) struct DefinitionsFile {
 
 /// Returns the text of the definitions as it was sent, or as the node proposed it. If it has slices,
 /// they are written as the views that they become. Reactions are left out: to edit, ask for `original`.
-    ///
-    /// Without `original`, permissions, `public` and plain tables appear as the views that they compile to. Only an
-    /// operator's `original` has the tables of the source, the reactions and the module. Responses to limited keys also
-    /// omit slices, `group` and `public`.
+///
+/// Without `original`, permissions, `public` and plain tables appear as the views that they compile to. Only an
+/// operator's `original` has the tables of the source, the reactions and the module. Responses to limited keys also
+/// omit slices, `group` and `public`.
 #[utoipa::path(
     get,
     path = "/definitions",
@@ -135,19 +135,19 @@ fn publication(
 }
 
 /// Replaces the definitions. The old views answer until the new ones are complete.
-    ///
-    /// It waits up to 2 s for the new views. It returns 422 if a view exceeds its budget in that time, and otherwise 202.
-    /// `/views` then shows the progress, or a notice if the build fails later. The progress stays at 0 while new
-    /// PostgreSQL columns and tables are copied.
-    ///
-    /// Until the build completes, queries and `GET /definitions` use the old definitions, and a restart discards the
-    /// new ones. An unchanged text creates no version. `If-Match` is checked again after the build.
-    ///
-    /// Two checks keep you from deleting parts that you never saw. An incomplete text has a comment such as
-    /// `# Reactions are left out here…`, or the same for `Source tables` or `Rights`. The server rejects such a text if
-    /// it removes or changes those parts, also in `--views` and an operator's dry run. If reactions or tables were
-    /// omitted, the `ETag` has a leading zero, as in `"07"`. With that tag in `If-Match`, you cannot remove either. A
-    /// program that drops comments must therefore send `If-Match`.
+///
+/// It waits up to 2 s for the new views. It returns 422 if a view exceeds its budget in that time, and otherwise 202.
+/// `/views` then shows the progress, or a notice if the build fails later. The progress stays at 0 while new
+/// PostgreSQL columns and tables are copied.
+///
+/// Until the build completes, queries and `GET /definitions` use the old definitions, and a restart discards the
+/// new ones. An unchanged text creates no version. `If-Match` is checked again after the build.
+///
+/// Two checks keep you from deleting parts that you never saw. An incomplete text has a comment such as
+/// `# Reactions are left out here…`, or the same for `Source tables` or `Rights`. The server rejects such a text if
+/// it removes or changes those parts, also in `--views` and an operator's dry run. If reactions or tables were
+/// omitted, the `ETag` has a leading zero, as in `"07"`. With that tag in `If-Match`, you cannot remove either. A
+/// program that drops comments must therefore send `If-Match`.
 #[utoipa::path(
     put,
     path = "/definitions",
@@ -187,12 +187,12 @@ pub(crate) async fn define(
 }
 
 /// Replaces the module of the application, and the definitions by those that it has.
-    ///
-    /// The module may be any ES module that has no imports and exports the app as its default. One without `views`
-    /// removes the views. One with a command that the node decides in Rust is refused.
-    ///
-    /// At startup, a node runs the stored module unless `--app` names a new or changed file. A node that cannot run the
-    /// module is not ready, and commands get 503 with the reason.
+///
+/// The module may be any ES module that has no imports and exports the app as its default. One without `views`
+/// removes the views. One with a command that the node decides in Rust is refused.
+///
+/// At startup, a node runs the stored module unless `--app` names a new or changed file. A node that cannot run the
+/// module is not ready, and commands get 503 with the reason.
 #[utoipa::path(
     put,
     path = "/app",

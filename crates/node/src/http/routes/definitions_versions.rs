@@ -35,15 +35,15 @@ pub(super) struct DryRunQuery {
 ///
 /// A server performs one dry run at a time, within 10 minutes and its spare memory, and stops it if you disconnect. A
 /// draft with too large a view gets 422.
-    ///
-    /// `refused` has the first 10 events of each kind, whose counts include the events that wait behind them. Each view
-    /// lists its first 20 differing rows. `removed` has names such as `views.NAME`, `views.NAME.group`,
-    /// `views.NAME.public`, `upcasters.TYPE`, `slices.NAME`, `tables.NAME` and `events.NAME`, and for operators also
-    /// `reactions.NAME` and `app`.
-    ///
-    /// `warnings` reports views, columns and rows that become public, open requests whose rows lack new columns,
-    /// changes that an application's next build would undo, and nodes that may be too old. While the whole log is in
-    /// memory, it also lists names that occur in no event.
+///
+/// `refused` has the first 10 events of each kind, whose counts include the events that wait behind them. Each view
+/// lists its first 20 differing rows. `removed` has names such as `views.NAME`, `views.NAME.group`,
+/// `views.NAME.public`, `upcasters.TYPE`, `slices.NAME`, `tables.NAME` and `events.NAME`, and for operators also
+/// `reactions.NAME` and `app`.
+///
+/// `warnings` reports views, columns and rows that become public, open requests whose rows lack new columns,
+/// changes that an application's next build would undo, and nodes that may be too old. While the whole log is in
+/// memory, it also lists names that occur in no event.
 #[utoipa::path(
     post,
     path = "/definitions/dry-run",

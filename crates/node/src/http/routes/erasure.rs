@@ -111,10 +111,10 @@ pub(super) struct ErasedBatch {
 }
 
 /// Erases up to 1,000 streams, all or none, in about the time of one. This cannot be undone.
-    ///
-    /// An unknown stream causes 404, but an erased one does not, so retries are safe.
-    ///
-    /// `may_change` names the views in which rows may come back. It needs access to all streams, and so does a dry run.
+///
+/// An unknown stream causes 404, but an erased one does not, so retries are safe.
+///
+/// `may_change` names the views in which rows may come back. It needs access to all streams, and so does a dry run.
 #[utoipa::path(
     post,
     path = "/erasures",

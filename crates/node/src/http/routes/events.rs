@@ -50,64 +50,64 @@ pub(super) struct EventsQuery {
 
 /// Returns the events after a cursor. NDJSON ends with the last event. Server-sent events continue
 /// with new ones.
-    ///
-    /// The header `Last-Event-ID` can replace `after`. `type` matches types before upcasting. Heartbeats come every 500
-    /// ms by default.
-    ///
-    /// NDJSON returns events as the server received them, plus the server's own attributes. In server-sent events
-    /// (SSE), `id` is always a string, and a `time` such as `13/01/2026` is converted to RFC 3339.
-    ///
-    /// If the log is damaged, a `problem` follows the last readable event.
-    ///
-    /// An `EventSource` gives up after any status but 200. So in place of 503 or 429, an SSE request gets 200 with a
-    /// single `problem` message, and the browser reconnects after the 1 to 3 s given in `retry`.
-    ///
-    /// The exception is the npm package's request: `/events?after=CURSOR` or `?after=0`, without other parameters or
-    /// `Last-Event-ID`, gets the real status. Add `&heartbeat=500` if you open an `EventSource` at such a URL.
-    ///
-    /// The server marks every event of a transaction except the last with a final attribute, `"everviewmore":true`.
-    /// These 20 bytes count towards the event's size. Any such attribute sent by the writer is removed.
-    ///
-    /// Your own client has to buffer marked and erased events. Apply them when an unmarked, unerased event arrives, or
-    /// when you have everything up to a heartbeat's `head`.
-    ///
-    /// Transaction boundaries change in these cases:
-    ///
-    /// - If some events of a batch are already in the log, the remaining events form the transaction.
-    /// - An erased event loses its mark and is grouped with the next event, which can merge two transactions.
-    /// - `--until` of `restore` or `import` can end the log inside a transaction.
-    /// - Imports and replication between regions split a transaction if it exceeds 8 MiB or the target's write limit,
-    ///   or if one of its events is rejected.
-    /// - `import --node` makes one transaction of each request, about 512 KiB.
-    /// - If the server or client is from a release without transactions, the client shows each event as it arrives.
-    ///
-    /// A heartbeat carries the server's name, its epoch and lineage, the last position of the log and the digest of the
-    /// views. After a start or an erasure, the digest is all zeros until the server has refreshed it. Further fields
-    /// are:
-    ///
-    /// | Field | Meaning |
-    /// |---|---|
-    /// | `definitions` | digest of the definitions |
-    /// | `followers` | number of syncing clients |
-    /// | `sent` | with a filter, the position up to which all matching events were sent |
-    /// | `sum` | for a slice, the checksum of its events so far |
-    /// | `closed` | for a slice, `true` while errors block access to a part of it |
-    /// | `differing` | for a slice, the views whose rows differ from the server's |
-    /// | `source` | with a PostgreSQL source, `false` while replication is behind, otherwise `true` |
-    /// | `digests` | with Rust views, each view's digest by name; empty for a slice or filter |
-    ///
-    /// With `Accept: text/event-stream; pieces=1`, also at `/slice`, a client that is behind receives `piece` messages
-    /// of up to a few thousand events.
-    ///
-    /// The first `data` line is `LINEAGE.HEAD DIGEST`, and each further line is `POSITION JSON`. `HEAD` is the last
-    /// position of the log. `DIGEST` is the 128-bit XXH3 of all JSON lines, including line endings. A filter or slice
-    /// may omit the last event of a transaction, so the server then marks the boundary with an `end` message, which has
-    /// no data.
-    ///
-    /// Everview's own clients add `; blocks=1`. They receive `block` messages, each with up to 2,000 events in binary
-    /// form, while they are at least 4,096 events behind, or 2,000 for a slice. The `data` line is
-    /// `LINEAGE.HEAD BLOCK`, where `BLOCK` is a single block of the stored format as text. Filters, servers of two
-    /// regions, events over 1 MiB and a slice's events among the latest 16 MiB of the log get no blocks.
+///
+/// The header `Last-Event-ID` can replace `after`. `type` matches types before upcasting. Heartbeats come every 500
+/// ms by default.
+///
+/// NDJSON returns events as the server received them, plus the server's own attributes. In server-sent events
+/// (SSE), `id` is always a string, and a `time` such as `13/01/2026` is converted to RFC 3339.
+///
+/// If the log is damaged, a `problem` follows the last readable event.
+///
+/// An `EventSource` gives up after any status but 200. So in place of 503 or 429, an SSE request gets 200 with a
+/// single `problem` message, and the browser reconnects after the 1 to 3 s given in `retry`.
+///
+/// The exception is the npm package's request: `/events?after=CURSOR` or `?after=0`, without other parameters or
+/// `Last-Event-ID`, gets the real status. Add `&heartbeat=500` if you open an `EventSource` at such a URL.
+///
+/// The server marks every event of a transaction except the last with a final attribute, `"everviewmore":true`.
+/// These 20 bytes count towards the event's size. Any such attribute sent by the writer is removed.
+///
+/// Your own client has to buffer marked and erased events. Apply them when an unmarked, unerased event arrives, or
+/// when you have everything up to a heartbeat's `head`.
+///
+/// Transaction boundaries change in these cases:
+///
+/// - If some events of a batch are already in the log, the remaining events form the transaction.
+/// - An erased event loses its mark and is grouped with the next event, which can merge two transactions.
+/// - `--until` of `restore` or `import` can end the log inside a transaction.
+/// - Imports and replication between regions split a transaction if it exceeds 8 MiB or the target's write limit,
+///   or if one of its events is rejected.
+/// - `import --node` makes one transaction of each request, about 512 KiB.
+/// - If the server or client is from a release without transactions, the client shows each event as it arrives.
+///
+/// A heartbeat carries the server's name, its epoch and lineage, the last position of the log and the digest of the
+/// views. After a start or an erasure, the digest is all zeros until the server has refreshed it. Further fields
+/// are:
+///
+/// | Field | Meaning |
+/// |---|---|
+/// | `definitions` | digest of the definitions |
+/// | `followers` | number of syncing clients |
+/// | `sent` | with a filter, the position up to which all matching events were sent |
+/// | `sum` | for a slice, the checksum of its events so far |
+/// | `closed` | for a slice, `true` while errors block access to a part of it |
+/// | `differing` | for a slice, the views whose rows differ from the server's |
+/// | `source` | with a PostgreSQL source, `false` while replication is behind, otherwise `true` |
+/// | `digests` | with Rust views, each view's digest by name; empty for a slice or filter |
+///
+/// With `Accept: text/event-stream; pieces=1`, also at `/slice`, a client that is behind receives `piece` messages
+/// of up to a few thousand events.
+///
+/// The first `data` line is `LINEAGE.HEAD DIGEST`, and each further line is `POSITION JSON`. `HEAD` is the last
+/// position of the log. `DIGEST` is the 128-bit XXH3 of all JSON lines, including line endings. A filter or slice
+/// may omit the last event of a transaction, so the server then marks the boundary with an `end` message, which has
+/// no data.
+///
+/// Everview's own clients add `; blocks=1`. They receive `block` messages, each with up to 2,000 events in binary
+/// form, while they are at least 4,096 events behind, or 2,000 for a slice. The `data` line is
+/// `LINEAGE.HEAD BLOCK`, where `BLOCK` is a single block of the stored format as text. Filters, servers of two
+/// regions, events over 1 MiB and a slice's events among the latest 16 MiB of the log get no blocks.
 #[utoipa::path(
     get,
     path = "/events",
@@ -354,17 +354,17 @@ struct AppendedEvents {
 
 /// Appends events of any streams, all of them or none. The body is a `CloudEvent`, a JSON array of
 /// them, or NDJSON.
-    ///
-    /// An empty array gets 200. Numbers as `id`, `source`, `type` or `subject` count as strings.
-    ///
-    /// The attributes of a single event can be in `ce-` headers, as in the binary mode of CloudEvents. With a
-    /// `Content-Type` of `application/cloudevents…`, the body has whole events, and the headers are only copies. A body
-    /// in JSON is the `data`, or the whole event if it has `specversion` and the headers' `id` and `source`. With
-    /// `text/…`, XML, YAML, or any type with `charset=utf-8`, it is the `data` as a string. Any other body is stored as
-    /// `data_base64`.
-    ///
-    /// The CloudEvents webhook protocol is not supported, and `?access_token=` is ignored. Senders that require it,
-    /// such as Event Grid, need a proxy.
+///
+/// An empty array gets 200. Numbers as `id`, `source`, `type` or `subject` count as strings.
+///
+/// The attributes of a single event can be in `ce-` headers, as in the binary mode of CloudEvents. With a
+/// `Content-Type` of `application/cloudevents…`, the body has whole events, and the headers are only copies. A body
+/// in JSON is the `data`, or the whole event if it has `specversion` and the headers' `id` and `source`. With
+/// `text/…`, XML, YAML, or any type with `charset=utf-8`, it is the `data` as a string. Any other body is stored as
+/// `data_base64`.
+///
+/// The CloudEvents webhook protocol is not supported, and `?access_token=` is ignored. Senders that require it,
+/// such as Event Grid, need a proxy.
 #[utoipa::path(
     post,
     path = "/events",
@@ -407,9 +407,9 @@ pub(crate) async fn append(
 
 /// Appends events to one stream. `If-Match` and `If-None-Match` can set the versions that the stream
 /// may have.
-    ///
-    /// Each header takes `*`, a version such as `"3"`, or a list of versions. A 412 has `expected` if a single version
-    /// was expected. Any other condition on a write gets 400.
+///
+/// Each header takes `*`, a version such as `"3"`, or a list of versions. A 412 has `expected` if a single version
+/// was expected. Any other condition on a write gets 400.
 #[utoipa::path(
     post,
     path = "/streams/{stream}/events",

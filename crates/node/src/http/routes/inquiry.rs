@@ -51,12 +51,10 @@ pub(super) struct InquiryQuery {
 
 /// Answers a question of the dashboard. Questions and answers may change with the dashboard. A key
 /// for some views gets only their rows, and other limited keys get nothing.
-    ///
-    /// - Why and row history cover up to 10,000 events of the stream, for rows keyed by `subject` or derived from such
-    ///   rows. For other rows, they cover only the server's window.
-    /// - Diff compares positions up to 100,000 events apart, if one engine has both.
-    ///
-    /// A key limited to certain views sees only their rows and charts.
+///
+/// - Why and row history cover up to 10,000 events of the stream, for rows keyed by `subject` or derived from such
+///   rows. For other rows, they cover only the server's window.
+/// - Diff compares positions up to 100,000 events apart, if one engine has both.
 #[utoipa::path(
     get,
     path = "/inquiry",

@@ -19,11 +19,11 @@ use crate::services::reactions::{
 };
 
 /// Returns each reaction with the numbers of its work, and the work that has failed or waits.
-    ///
-    /// If new definitions remove a pending job's row or change its key, the job moves to the row that its triggering
-    /// event now creates. If there is no such row, or several, the job is `failed`. A rollback revives it if it
-    /// restores the row before the due time. A job that had already `failed` moves only when you retry it. Until then,
-    /// it is listed without a row, and its new row counts as skipped if it is overdue.
+///
+/// If new definitions remove a pending job's row or change its key, the job moves to the row that its triggering
+/// event now creates. If there is no such row, or several, the job is `failed`. A rollback revives it if it
+/// restores the row before the due time. A job that had already `failed` moves only when you retry it. Until then,
+/// it is listed without a row, and its new row counts as skipped if it is overdue.
 #[utoipa::path(
     get,
     path = "/reactions",
@@ -46,18 +46,18 @@ pub(super) struct ResolvedWork {
 }
 
 /// Tries work that has failed again at once, or makes work of skipped rows.
-    ///
-    /// It runs `failed` and `retrying` jobs and resets their attempts, also while the receiver is paused. A job that
-    /// needs a decision stays `failed` unless `work` or `kind` names it, or `reaction` comes with `undelivered`. A
-    /// `restored` job that `work` names is sent even beyond its `idempotency_window`.
-    ///
-    /// A job repeats its first request. If no attempt made a connection, the request is rebuilt at the next one. If all
-    /// were refused, as with 429, it is rebuilt by this route, or by a change to the reaction's request or to its
-    /// view's columns, but not by automatic retries. After an unknown outcome, only `undelivered` rebuilds it.
-    ///
-    /// A refusal is a 3xx or 4xx status other than 302, 303, 408, 409 and 499, or a 503 with `Retry-After`. After any
-    /// other failure the outcome is unknown. If a rebuilt request differs from one that the receiver has seen, it gets
-    /// a new id, listed as `request_id`.
+///
+/// It runs `failed` and `retrying` jobs and resets their attempts, also while the receiver is paused. A job that
+/// needs a decision stays `failed` unless `work` or `kind` names it, or `reaction` comes with `undelivered`. A
+/// `restored` job that `work` names is sent even beyond its `idempotency_window`.
+///
+/// A job repeats its first request. If no attempt made a connection, the request is rebuilt at the next one. If all
+/// were refused, as with 429, it is rebuilt by this route, or by a change to the reaction's request or to its
+/// view's columns, but not by automatic retries. After an unknown outcome, only `undelivered` rebuilds it.
+///
+/// A refusal is a 3xx or 4xx status other than 302, 303, 408, 409 and 499, or a 503 with `Retry-After`. After any
+/// other failure the outcome is unknown. If a rebuilt request differs from one that the receiver has seen, it gets
+/// a new id, listed as `request_id`.
 #[utoipa::path(
     post,
     path = "/reactions/retry",

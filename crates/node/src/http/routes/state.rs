@@ -37,9 +37,9 @@ fn needs_restart(part: EndedPart) -> Problem {
 }
 
 /// Returns 200 if the log accepts events and the views are current.
-    ///
-    /// It also returns 503 if a lack of memory has closed all slices. The state of a PostgreSQL source has no effect on
-    /// it.
+///
+/// It also returns 503 if a lack of memory has closed all slices. The state of a PostgreSQL source has no effect on
+/// it.
 #[utoipa::path(
     get,
     path = "/readyz",
@@ -73,9 +73,9 @@ fn not_ready(failure: &NodeFailure) -> Problem {
 ///
 /// A new node takes up to two seconds to become a member. A silent member's URL and statistics are forgotten after an
 /// hour or a restart.
-    ///
-    /// In a cluster, it lists the last ten incidents that affected writes, with the upper bound in `total_ms` if it is
-    /// known. On a single server that list is empty, so use `/status/history`.
+///
+/// In a cluster, it lists the last ten incidents that affected writes, with the upper bound in `total_ms` if it is
+/// known. On a single server that list is empty, so use `/status/history`.
 #[utoipa::path(
     get,
     path = "/cluster",
@@ -191,13 +191,13 @@ pub(crate) async fn remove_member(
 /// Returns metrics for Prometheus.
 ///
 /// Nodes compare views only at the same position, so a difference may go unnoticed until writes pause for 3 s.
-    ///
-    /// The metrics of the disk exist only on Unix, and that of resident memory only on Linux. The size of the log
-    /// leaves out archives and snapshots. The times of a compaction are absent until there was one. The metrics of the
-    /// store's servers, its second copy and its timeline are absent while the store is silent. So is the number of
-    /// zones, also while a running node has no zone. `everview_nodes_unreported` covers the promotions of the last day.
-    /// `everview_epoch` increases with each start and failover. The outcomes of reactions count from the beginning of
-    /// the log.
+///
+/// The metrics of the disk exist only on Unix, and that of resident memory only on Linux. The size of the log
+/// leaves out archives and snapshots. The times of a compaction are absent until there was one. The metrics of the
+/// store's servers, its second copy and its timeline are absent while the store is silent. So is the number of
+/// zones, also while a running node has no zone. `everview_nodes_unreported` covers the promotions of the last day.
+/// `everview_epoch` increases with each start and failover. The outcomes of reactions count from the beginning of
+/// the log.
 #[utoipa::path(
     get,
     path = "/metrics",

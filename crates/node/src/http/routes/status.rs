@@ -47,25 +47,25 @@ impl FromRequestParts<RouteState> for NewFollower {
 
 /// Returns the health of the nodes, the store, the views and the reactions. A limited key is told
 /// only which nodes run and take writes.
-    ///
-    /// A node is `down` after a second of silence while the store responds. It is `unknown` while the store does not
-    /// respond, and for three seconds after the reporting node has connected. `is_down` in `GET /cluster` covers both
-    /// states, beside the node's last `role`. A node cannot distinguish a failed store from its own broken connection.
-    ///
-    /// While PostgreSQL holds up writes, for a synchronous replica, a lock or a slow disk, heartbeats come late. A node
-    /// is then `down` only after five seconds, and a leader keeps its lease for as long.
-    ///
-    /// A change of the store's servers reaches the page, the metrics and the `caveats` of `GET /cluster` within 10 s.
-    /// While `silent_ms` is set, `GET /status` has the servers as they were last seen.
-    ///
-    /// With PostgreSQL, a node reports a host in `--log` as down if it cannot log in there. A replica is `behind` if it
-    /// has replayed nothing of the last 4 s. An old primary that still takes writes after a promotion is `deposed`:
-    /// stop it. The dashboard warns of all three.
-    ///
-    /// If `--log` has one host, the node lists the replicas that the primary has named since the node's start. One that
-    /// has gone is down until it returns or is replaced. Only a role with `pg_monitor` sees their lag, and which is
-    /// synchronous. If the role may not read `pg_stat_replication` and `pg_stat_activity`, the replicas are unknown,
-    /// and a caveat says so. A node then learns only from its own writes that the store takes none.
+///
+/// A node is `down` after a second of silence while the store responds. It is `unknown` while the store does not
+/// respond, and for three seconds after the reporting node has connected. `is_down` in `GET /cluster` covers both
+/// states, beside the node's last `role`. A node cannot distinguish a failed store from its own broken connection.
+///
+/// While PostgreSQL holds up writes, for a synchronous replica, a lock or a slow disk, heartbeats come late. A node
+/// is then `down` only after five seconds, and a leader keeps its lease for as long.
+///
+/// A change of the store's servers reaches the page, the metrics and the `caveats` of `GET /cluster` within 10 s.
+/// While `silent_ms` is set, `GET /status` has the servers as they were last seen.
+///
+/// With PostgreSQL, a node reports a host in `--log` as down if it cannot log in there. A replica is `behind` if it
+/// has replayed nothing of the last 4 s. An old primary that still takes writes after a promotion is `deposed`:
+/// stop it. The dashboard warns of all three.
+///
+/// If `--log` has one host, the node lists the replicas that the primary has named since the node's start. One that
+/// has gone is down until it returns or is replaced. Only a role with `pg_monitor` sees their lag, and which is
+/// synchronous. If the role may not read `pg_stat_replication` and `pg_stat_activity`, the replicas are unknown,
+/// and a caveat says so. A node then learns only from its own writes that the store takes none.
 #[utoipa::path(
     get,
     path = "/status",
@@ -102,23 +102,23 @@ pub(crate) async fn followers(
 /// If all data folders are lost, an outage can be shown up to 5 minutes too long.
 ///
 /// If all nodes of a new cluster die within its first second, the outage is not listed, or lasts "an unknown time".
-    ///
-    /// The length of an outage is a range, whose upper bound runs from the last evidence that writes worked to the
-    /// next. The lower bound is 0.5 to 3 s less. If no node observed the start, as after a restore into a new folder,
-    /// the outage is shown as "at most".
-    ///
-    /// The cluster is down when no node can write for more than a second, no node is running, or writes have waited 10
-    /// s without any response. That includes a PostgreSQL without its synchronous replica, even if nobody tries to
-    /// write.
-    ///
-    /// Time is unknown, and not counted, before the first start, during clock jumps or machine sleep, and between runs
-    /// of an earlier release.
-    ///
-    /// A response time begins in the write queue, and is rounded up by at most an eighth. Samples are taken every 30 s,
-    /// and end with a restart.
-    ///
-    /// Incidents and uptime require synchronised clocks. It lists up to 200 incidents, and cannot show how long clients
-    /// waited, or how many writes were delayed.
+///
+/// The length of an outage is a range, whose upper bound runs from the last evidence that writes worked to the
+/// next. The lower bound is 0.5 to 3 s less. If no node observed the start, as after a restore into a new folder,
+/// the outage is shown as "at most".
+///
+/// The cluster is down when no node can write for more than a second, no node is running, or writes have waited 10
+/// s without any response. That includes a PostgreSQL without its synchronous replica, even if nobody tries to
+/// write.
+///
+/// Time is unknown, and not counted, before the first start, during clock jumps or machine sleep, and between runs
+/// of an earlier release.
+///
+/// A response time begins in the write queue, and is rounded up by at most an eighth. Samples are taken every 30 s,
+/// and end with a restart.
+///
+/// Incidents and uptime require synchronised clocks. It lists up to 200 incidents, and cannot show how long clients
+/// waited, or how many writes were delayed.
 #[utoipa::path(
     get,
     path = "/status/history",

@@ -137,57 +137,57 @@ struct RowsPage {
 }
 
 /// Returns rows of a view, either the latest ones or those at an earlier position.
-    ///
-    /// The headers `everview-count`, `everview-next`, `everview-errors`, `everview-stale` and `everview-left-out`
-    /// repeat the fields of those names, also for NDJSON and CSV.
-    ///
-    /// A subquery in `where` reads the rows that the caller may read. Each column of `order` may have `COLLATE` and
-    /// `DESC`. `after` waits for up to 10 s, but in a compacted log not for a position beyond its end.
-    ///
-    /// A row is omitted if `where`, the view or one of its input views fails to compute it. Look up a view's own error
-    /// message in the dashboard. End users learn only of failures in `where`.
-    ///
-    /// A long query takes turns with other work, and returns the rows as they were when it began or, with a subquery,
-    /// when it ended. Building an index on its first use blocks other work, as do the first rows of a sorted
-    /// subscription.
-    ///
-    /// A failed view leaves the server ready.
-    ///
-    /// Limited keys and end users get the number of stale rows in the queried view itself. If the view has a `group`,
-    /// the count covers only rows in their groups, including missing rows known to belong there. Their conditions rule
-    /// out a stale row only by values that they can read.
-    ///
-    /// For users, visitors and limited keys, a view that hides its key differs as follows:
-    ///
-    /// | Subject | With a hidden key |
-    /// |---|---|
-    /// | order | Ties are sorted by all columns from the left, also in subqueries. A query reads all rows that tie with its last one |
-    /// | `next` | Only counts rows, so a row that is added meanwhile shifts the later pages |
-    /// | `key` in `/changes` | One string, a keyed hash. It stays the same until the next `reset` |
-    /// | `error` | Has no reason if several rows fail |
-    ///
-    /// A cursor has at most 1,024 characters, and normally contains the last row's sort values and key. If these are
-    /// too long, or the sort values are not columns of the view, the next page may have to scan the view's past, as on
-    /// another node.
-    ///
-    /// Such a cursor is rejected if an erasure, new definitions or a change in the user's groups has altered that state
-    /// where the page ended.
-    ///
-    /// Under load, they wait, and get 429 after 10 s. A live query runs again when its views change, at most ten times
-    /// a second, and equal queries run once. A query of a view that does not select the columns that it sorts by blocks
-    /// the others while it runs.
-    ///
-    /// A key's or token's queries of public views or with subqueries have their own share, which is half of the
-    /// thread's time. For these and those of visitors, the cursor `next` only counts rows, so a row that is added
-    /// meanwhile shifts the later pages.
-    ///
-    /// A public view leaves out the rows that a quarantined event may delete or hide, and each row with a count, sum or
-    /// list of which such an event may remove or change a part, and a table view's row whose counter it may lower, as
-    /// with `add: { posts: "-1" }`. The response then has `stale`, and the rows return when you repair the view. Other
-    /// stale rows keep their last values. Only keys that may read the view anyway get all rows.
-    ///
-    /// For a public view, ask for CSV or NDJSON with `format`. A format that `Accept` chooses is not cached, and a CDN
-    /// that ignores `Vary` may send its JSON instead.
+///
+/// The headers `everview-count`, `everview-next`, `everview-errors`, `everview-stale` and `everview-left-out`
+/// repeat the fields of those names, also for NDJSON and CSV.
+///
+/// A subquery in `where` reads the rows that the caller may read. Each column of `order` may have `COLLATE` and
+/// `DESC`. `after` waits for up to 10 s, but in a compacted log not for a position beyond its end.
+///
+/// A row is omitted if `where`, the view or one of its input views fails to compute it. Look up a view's own error
+/// message in the dashboard. End users learn only of failures in `where`.
+///
+/// A long query takes turns with other work, and returns the rows as they were when it began or, with a subquery,
+/// when it ended. Building an index on its first use blocks other work, as do the first rows of a sorted
+/// subscription.
+///
+/// A failed view leaves the server ready.
+///
+/// Limited keys and end users get the number of stale rows in the queried view itself. If the view has a `group`,
+/// the count covers only rows in their groups, including missing rows known to belong there. Their conditions rule
+/// out a stale row only by values that they can read.
+///
+/// For users, visitors and limited keys, a view that hides its key differs as follows:
+///
+/// | Subject | With a hidden key |
+/// |---|---|
+/// | order | Ties are sorted by all columns from the left, also in subqueries. A query reads all rows that tie with its last one |
+/// | `next` | Only counts rows, so a row that is added meanwhile shifts the later pages |
+/// | `key` in `/changes` | One string, a keyed hash. It stays the same until the next `reset` |
+/// | `error` | Has no reason if several rows fail |
+///
+/// A cursor has at most 1,024 characters, and normally contains the last row's sort values and key. If these are
+/// too long, or the sort values are not columns of the view, the next page may have to scan the view's past, as on
+/// another node.
+///
+/// Such a cursor is rejected if an erasure, new definitions or a change in the user's groups has altered that state
+/// where the page ended.
+///
+/// Under load, the queries of visitors wait, and get 429 after 10 s. A live one runs again when its views change,
+/// at most ten times a second, and equal queries run once. A query of a view that does not select the columns that
+/// it sorts by blocks the others while it runs.
+///
+/// A key's or token's queries of public views or with subqueries have their own share, which is half of the
+/// thread's time. For these and those of visitors, the cursor `next` only counts rows, so a row that is added
+/// meanwhile shifts the later pages.
+///
+/// A public view leaves out the rows that a quarantined event may delete or hide, and each row with a count, sum or
+/// list of which such an event may remove or change a part, and a table view's row whose counter it may lower, as
+/// with `add: { posts: "-1" }`. The response then has `stale`, and the rows return when you repair the view. Other
+/// stale rows keep their last values. Only keys that may read the view anyway get all rows.
+///
+/// For a public view, ask for CSV or NDJSON with `format`. A format that `Accept` chooses is not cached, and a CDN
+/// that ignores `Vary` may send its JSON instead.
 #[utoipa::path(
     get,
     path = "/views/{view}",

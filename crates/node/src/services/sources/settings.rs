@@ -31,9 +31,10 @@ pub struct Source {
     /// now enters a reaction's view is skipped. With more than 1,000 such rows, every NULL in the column is stale until
     /// you correct them and restart the server.
     ///
-    /// Another table view that reads a column with an unknown value from the events is stale as a whole, if something
-    /// relies on it. If rows were left out of a table that something relies on, whatever depends on their absence, such
-    /// as `NOT EXISTS`, is stale.
+    /// Something *relies on* a column if a permission, a `group` or a reaction reads it, or if it decides which rows
+    /// visitors see. Another table view that reads a column with an unknown value from the events is stale as a whole,
+    /// if something relies on it. If rows were left out of a table that something relies on, whatever depends on their
+    /// absence, such as `NOT EXISTS`, is stale.
     ///
     /// The server misses a column that has a listed name only between two quick steps. `--check` and a new log report a
     /// renamed or dropped column as missing.
@@ -70,8 +71,8 @@ pub struct Source {
     /// that something relies on, compares the column with the old label. If visitors or groups rely on the column, they
     /// get none of the table's rows until it has been compared again.
     ///
-    /// The new values start no jobs. Any value other than NULL counts at once, so fill a column with a default in the
-    /// transaction that adds it.
+    /// If you create a column under the name of a dropped one, its values start no jobs. Any value other than NULL
+    /// counts at once, so fill a column with a default in the transaction that adds it.
     ///
     /// Clients get the values of a new column or table before the release takes effect, and the values stay in the log
     /// if it fails. For reactions, they count as a first copy, but changes that commit meanwhile start jobs as usual.

@@ -124,7 +124,8 @@ export type Reaction<View = string, Column = string, Command = string> = {
    * A `RIGHT JOIN` has one job for each right row. A `FULL JOIN` has one for each left row, and one for each right row
    * while that has no match.
    *
-   * Every row is then a job, also that without a match, unless it replaces a row with the same values in these columns.
+   * If you name columns, every row is a job, also one without a match, unless it replaces a row with the same values in
+   * these columns.
    */
   identity?: Column | readonly Column[] | undefined;
   /** The number of failures after which the work has failed; 20 by default. */

@@ -37,7 +37,8 @@
  * A node that closes all slices for lack of memory, view budget or disk becomes unready. It stays ready for a fix if
  * all other running nodes have closed theirs too, or if the definitions are the cause.
  *
- * This holds for every user except those whose own sample was equal, until the rows agree.
+ * A view whose rows differ between the server and a sampled user is in `connection.outdated` until they agree. This
+ * holds for every user except those whose own sample was equal.
  */
 export interface Slices {
   /** A `SELECT` of two columns: a stream and its group. */

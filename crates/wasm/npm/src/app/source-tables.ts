@@ -7,9 +7,9 @@ type Names = string | readonly string[];
 /**
  * A table whose rows become a view of the same name.
  *
- * Their time is that of the commit, or of the copy for existing rows. Changing a key produces a delete and an insert,
- * and updating only unlisted columns produces nothing. A row that starts or stops matching `where` is inserted or
- * deleted. The condition is in Everview's SQL, and is rejected if a column's type would change its meaning.
+ * The time of its events is that of the commit, or of the copy for existing rows. Changing a key produces a delete and
+ * an insert, and updating only unlisted columns produces nothing. A row that starts or stops matching `where` is
+ * inserted or deleted. The condition is in Everview's SQL, and is rejected if a column's type would change its meaning.
  *
  * If a deleted key is used again, the new row has the same stream. A slice has that stream only from its last insert
  * on, so its users see nothing of the earlier row. A comparison after a lost slot cannot tell such a row from a changed
@@ -67,6 +67,8 @@ export interface EventTable {
   /** As for a plain table. Its views are then stale. */
   max_lag?: string | undefined;
   /**
+   * The library that has made the table, which gives the defaults for the other fields.
+   *
    * | `layout` | id, type, stream, data, time | `order` | `tenant` |
    * |---|---|---|---|
    * | `emmett` | `message_id`, `message_type`, `stream_id`, `message_data`, `created` | `global_position` | `partition`, unless default |

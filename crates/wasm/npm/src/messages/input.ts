@@ -12,8 +12,8 @@ import type { UndoOption } from "./offline-state.js";
  * its events. A file of that name then adds only the records by which it has grown. If an earlier one differs, `add`
  * throws `id-taken`. For a file that grows at its top, such as a bank's, map a column as the `id` instead.
  *
- * If no record has a mapped field, or a number or a date can be read in two ways, it throws `input-ambiguous`: correct
- * `mapping`, or pass `timeFormat` or `decimalMark` (`"point"` or `"comma"`).
+ * If no record has a mapped field, or a number or a date can be read in two ways, `add` throws `input-ambiguous`:
+ * correct `mapping`, or pass `timeFormat` or `decimalMark` (`"point"` or `"comma"`).
  *
  * `add` also throws `input-ambiguous` if the times contradict the order of an input, as in a file that is newest first.
  * Pass `order: "time"` to sort its events, or `order: "file"` to keep them as they are.
@@ -37,7 +37,7 @@ export interface AddOptions extends ReadOptions {
   /**
    * `time` sorts the events of the input, and `file` keeps their order. One of them is needed if time runs backwards.
    *
-   * CloudEvents may be the export of a log whose clocks differed, so it refuses them only if most of them go back in
+   * CloudEvents may be the export of a log whose clocks differed, so `add` refuses them only if most of them go back in
    * time. A rising `sequence` settles the order. The events of an input always follow those of earlier ones.
    */
   order?: "time" | "file" | undefined;

@@ -217,6 +217,8 @@ export type PushOutcome =
  * events twice a second. Events with the same `commandKey` stay together. Meanwhile only that key confirms a command.
  * So a backend that grows as fast as the client pulls needs larger pages.
  *
+ * The client waits at most this long:
+ *
  * | wait | limit |
  * |---|---|
  * | `pull`, `start`, a table | 15 s, doubling to 60 s |

@@ -54,10 +54,12 @@ export interface OpenOptions {
    *
    * A command with its own `post` is never stored.
    *
-   * No empty or partial result appears in between, and unchanged rows keep their object identity. Rows cached under
-   * other definitions never show, and those of another server disappear at `follow`.
+   * A live query shows the cached rows of the last visit until it has current ones. No empty or partial result appears
+   * in between, and unchanged rows keep their object identity. Rows cached under other definitions never show, and
+   * those of another server disappear at `follow`.
    *
-   * If the engine then fails to load, `connection` stays `closed`, with the `problem`, until you open a new client.
+   * If the engine fails to load behind cached rows, `connection` stays `closed`, with the `problem`, until you open a
+   * new client.
    */
   keep?: Keep | undefined;
   /**
@@ -126,6 +128,8 @@ export function takeKeep(keep: Keep): Keep {
 
 /**
  * The options of `follow` with a URL.
+ *
+ * A client waits and retries as follows:
  *
  * | setting | `Everview` and `connect` | `Rows` |
  * |---|---|---|
@@ -248,8 +252,10 @@ export const FOLLOW_OPTIONS: OptionKinds<FollowOptions> = {
 };
 
 /**
- * A command ends when the client receives its outcome, or an error whose `type` begins with `urn:everview:problem:`.
- * Your proxy must therefore pass error bodies through unchanged.
+ * The options of `send`.
+ *
+ * With an Everview server, a command ends when the client receives its outcome, or an error whose `type` begins with
+ * `urn:everview:problem:`. Your proxy must therefore pass error bodies through unchanged.
  *
  * After any other response, such as a proxy's 404 or a captive portal, the client retries and reports the HTTP status
  * in `problem`. It also retries after `body-broken`, `host-unknown`, `method-unknown` and `not-found`.
