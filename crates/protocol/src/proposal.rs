@@ -5,6 +5,10 @@
 //! any column. For a log that may grow without end, [`propose`] keeps only totals. An amount is never
 //! totalled across currencies or units: `units` finds the field that names them, and each gets a column.
 //!
+//! In the table, a quantity and a price without a total also give `revenue`. The six most frequent units get a column,
+//! such as `amount_in_USD`, and a running total gets none. The totals are `events_by_type`, `streams`, and one view each
+//! for the time and for up to three groups. They total an amount that has a unit only under such names.
+//!
 //! The dashboard's view builder is here too. [`fields()`] samples the fields of each event type,
 //! and a [`ViewDraft`] or [`Recipe`] holds the user's choices among them. Every result is ordinary
 //! text for a definitions file. The builder stores nothing else: [`Recipe::find`] recovers the

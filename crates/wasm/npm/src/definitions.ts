@@ -45,7 +45,52 @@ export interface Column {
   default?: string | number | boolean | undefined;
 }
 
-/** A view that is a `SELECT` over other views. */
+/**
+ * A view that is a `SELECT` over other views.
+ *
+ * The conditions in `ON` and `WHERE` find a changed row's partners in a join:
+ *
+ * | Condition | Rows examined |
+ * |---|---|
+ * | `a.x = b.y`, also if every branch of an `OR` contains it | Rows with equal values |
+ * | `a.x < b.y`, `b.y BETWEEN a.low AND a.high`, or overlapping ranges, with one view per side | Rows within one lower and one upper bound |
+ * | `a.x = b.y OR a.x = b.z`, `a.x IN (b.y, b.z)`, up to 8 branches | Rows that match a branch |
+ * | A condition on one view | Only rows that satisfy it |
+ * | `v = (SELECT MAX(v) …)`, `v > (SELECT AVG(v) …)`, also in `HAVING` | Rows or groups between the old and new value |
+ * | `EXISTS` with equalities and one other comparison | Rows whose result may change |
+ * | Anything else, such as `abs(a.x - b.y) < 5` | All rows that the other conditions allow |
+ *
+ * Everview chooses the order of joins, unless a `SELECT` has more than 64 views, or a `RIGHT` or `FULL JOIN`.
+ *
+ * If a `LEFT JOIN` condition fails with an error, the pair of rows is omitted but counts as a match. However, if
+ * another part of `ON` is false, Everview may treat the pair as unmatched and report no error.
+ *
+ * For `SELECT * FROM (SELECT …, ROW_NUMBER() OVER (…) AS n FROM …) WHERE n <= 10`, a change moves at most ten rows.
+ * This requires every `SELECT` that reads the subquery to limit the rank in `WHERE` or `ON`, using `<=`, `<`, `=`,
+ * `BETWEEN` or `IN` with integers. Other window functions in the subquery, and ranks defined in a separate view, are
+ * computed for all rows.
+ *
+ * Without `ROWS`, a new row in a window also updates the sums of rows that tie with it. `LAG(x, n, default)`, `LEAD`
+ * and `ROWS n PRECEDING` read `n` rows on each side of a change.
+ *
+ * With `EXCEPT ALL` and `INTERSECT ALL`, a change can take time proportional to the number of duplicates.
+ *
+ * Each version of a list from an aggregate takes a few hundred bytes.
+ *
+ * In `COLLATE`, names such as `"de-DE-x-icu"` are aliases of `unicode` for the languages `de en fr it nl pt`. Other
+ * languages are rejected.
+ *
+ * Chains of `AND`, `OR`, `||`, or `+` and `-` can have any length. Above 64 operators, a sum may overflow or be rounded
+ * at other steps than from left to right.
+ *
+ * A column computed by `date_trunc`, `tumble` or `hop` stays a local time only if the input has the exact format
+ * `2026-07-02T09:00:00.000`. Any other input gives an instant. To keep such values local, write
+ * `date_trunc('day', t::TIMESTAMP)`.
+ *
+ * When clocks change, the following holds. If midnight is skipped, the day starts at the clock change, and if it is
+ * repeated, at the first midnight. A repeated hour counts as two separate hours in `date_trunc('hour', t, zone)` and in
+ * windows of up to an hour. A longer window contains both hours.
+ */
 export interface SqlView extends Indexed {
   sql: string;
 }
