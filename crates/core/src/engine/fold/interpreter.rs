@@ -15,7 +15,6 @@ use crate::table::{ChangeRecorder, Table};
 use crate::{Breakage, DefineError, Definitions, OverBudget, ProjectError, StaleRow};
 
 #[derive(Debug)]
-#[expect(clippy::type_complexity, reason = "these are the signatures of the functions below")]
 pub(crate) struct SqlInterpreter {
     pub(crate) compile: fn(&mut ViewSet, &Definitions, &RustCode) -> Result<(), DefineError>,
     pub(super) fold_flat: fn(&mut ViewSet, usize, usize, FoldSource<'_>) -> Option<usize>,
