@@ -50,7 +50,7 @@ fn start_release(address: SocketAddr, data: &Path) -> Result<DemoNode> {
 fn start_quick(address: SocketAddr, data: &Path) -> Result<DemoNode> {
     let page = project::empty_target("demo-page")?;
     eprintln!("\n== Building the dashboard, and a node with a week of orders beside it");
-    eprintln!("   The first time, this takes up to 13 minutes on two slow cores.\n");
+    eprintln!("   The first time, this takes up to 16 minutes on two slow cores.\n");
     thread::scope(|scope| {
         let node = scope.spawn(|| {
             // This profile optimises the engine, and the tests need not build it again.
