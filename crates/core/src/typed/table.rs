@@ -113,7 +113,7 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
 }
 
 impl Engine {
-    /// Adds a view like [`Engine::register`], under the name that its rows have for it.
+    /// Adds a view under the name that its rows have for it, and folds the log into it up to the playhead.
     ///
     /// # Errors
     ///
