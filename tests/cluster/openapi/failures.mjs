@@ -27,7 +27,11 @@ async function regionsDisagree(context) {
   const { text } = await other.ask("/definitions");
   await other.ask("/definitions", { method: "PUT", body: text.replace('"1"', '"2"') });
   await untilStatusHas(node, "region_difference");
-  const examples = { "POST /conflicts/resolve": { conflict: [id] }, "POST /conflicts/accept": { stream: ["order-2"] } };
+  const examples = {
+    // Any other body needs a command.
+    "POST /conflicts/resolve": { conflict: [id], body: [{}] },
+    "POST /conflicts/accept": { stream: ["order-2"] },
+  };
   return { node, examples };
 }
 

@@ -107,7 +107,7 @@ const EXAMPLES = {
   "GET /inquiry": { question: questions.map((question) => JSON.stringify(question)) },
   "GET /views/{view}": {
     view: ["orders", "overflows", "orders", "orders", "orders", "orders"],
-    where: ["TRUE", "TRUE", "TRUE", "TRUE", "TRUE", "items = '2.0'"],
+    where: ["TRUE", "TRUE", "TRUE", "TRUE", "TRUE", "items IS '2.0'"],
     at: ["2100-01-01", "2100-01-01", "2025-03-06", "2100-01-01", "2100-01-01", "2100-01-01"],
     format: ["json", "json", "json", "ndjson", "csv", "json"],
     limit: [1],
