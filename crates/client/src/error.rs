@@ -106,6 +106,14 @@ pub enum Error {
         "expected a command without metadata, found `{0}`: a follower sends none, so put it into the data"
     )]
     Metadata(String),
+    /// The data of a follower's command is not JSON, as for a field that is NaN. It was not queued.
+    #[error("expected JSON as the data of `{command_type}`, found `{found}`")]
+    Data {
+        /// The command's type.
+        command_type: String,
+        /// The start of the data. For a value without JSON, this is the reason.
+        found: String,
+    },
     /// The stream of a command does not fit into a URL.
     #[error("expected a stream and a type of at most {limit} bytes, found {found}")]
     LongStream {

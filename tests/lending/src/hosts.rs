@@ -80,3 +80,21 @@ async fn a_follower_refuses_metadata_that_it_would_not_send() {
     assert_eq!(refused, Err(Error::Metadata("user".into())));
     assert_eq!(follower.dispatch(book("ada", 5)).await, Ok(vec![Position::new(1)]));
 }
+
+#[tokio::test]
+async fn a_follower_refuses_a_command_without_json_and_sends_the_next() {
+    #[derive(Serialize, Deserialize, Message)]
+    struct Weigh {
+        kilos: f64,
+    }
+    let running = banks().last().unwrap().serve("127.0.0.1:0").unwrap();
+    let follower = Everview::follow(format!("http://{}", running.address())).start().unwrap();
+
+    let refused = follower.dispatch(Command::new("ada", &Weigh { kilos: f64::NAN })).await;
+
+    assert_eq!(
+        refused.unwrap_err().to_string(),
+        "expected JSON as the data of `Weigh`, found `<expected a finite number, found NaN or an infinity>`"
+    );
+    assert_eq!(follower.dispatch(book("ada", 5)).await, Ok(vec![Position::new(1)]));
+}

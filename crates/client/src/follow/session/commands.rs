@@ -1,6 +1,7 @@
 //! Submits queued commands to the client, predicts them, and returns their outcomes to the callers.
 
 use everview_core::Command;
+use everview_core::json::Json;
 use everview_driver::now;
 use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase, check_key};
 use tokio::sync::oneshot;
@@ -17,6 +18,9 @@ use crate::{Error, Result};
 /// The maximum number of bytes of a command's stream and type. A node refuses a longer URL before
 /// it reads it, and the command would wait for ever.
 const MAX_STREAM_BYTES: usize = 10_000;
+
+/// The length up to which an error quotes the data of a command.
+const MAX_QUOTED_CHARS: usize = 120;
 
 impl FollowerSession {
     pub(in crate::follow) fn send(
@@ -42,6 +46,11 @@ impl FollowerSession {
     fn enqueue(&mut self, mut command: Command) -> Result<oneshot::Receiver<Delivery>> {
         if let Some((name, _)) = command.metadata.pop() {
             return Err(Error::Metadata(name));
+        }
+        // A backend's `push` could only fail on it, which would hold back all later commands.
+        if Json::parse(&command.data).is_err() {
+            let found = command.data.chars().take(MAX_QUOTED_CHARS).collect();
+            return Err(Error::Data { command_type: command.command_type, found });
         }
         let key = match command.idempotency_key.take() {
             Some(key) if check_key(&key).is_ok() => key,
