@@ -18,7 +18,13 @@ impl Backend for Api {
     }
 
     async fn push(&self, command: &Command) -> Result<PushOutcome, BackendError> {
-        Ok(Request::post("/api/commands").json(command)?.send().await?.json().await?)
+        let response = Request::post("/api/commands").json(command)?.send().await?;
+        match response.status() {
+            200 => Ok(response.json().await?),
+            // No repeat can mend these, and the command would block all later ones.
+            400 | 413 | 422 => Ok(PushOutcome::Rejected(response.text().await?)),
+            status => Err(format!("HTTP {status}").into()),
+        }
     }
 }
 
