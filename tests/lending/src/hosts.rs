@@ -1,7 +1,7 @@
 //! The calls that features add, with and without a node.
 
 use everview::Selection;
-use everview::follow::{Live, LiveRow, LiveRows};
+use everview::follow::{BackendError, EventPage, Live, LiveRow, LiveRows};
 use everview::prelude::*;
 
 use crate::portable::{Account, Booked, banks, book};
@@ -97,4 +97,29 @@ async fn a_follower_refuses_a_command_without_json_and_sends_the_next() {
         "expected JSON as the data of `Weigh`, found `<expected a finite number, found NaN or an infinity>`"
     );
     assert_eq!(follower.dispatch(book("ada", 5)).await, Ok(vec![Position::new(1)]));
+}
+
+#[tokio::test]
+async fn a_follower_queues_only_data_that_a_backend_can_write() {
+    struct Silent;
+    impl everview::Backend for Silent {
+        async fn pull(&self, _: Option<&str>) -> Result<EventPage, BackendError> {
+            std::future::pending().await
+        }
+    }
+    let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
+    let odd = [r#""\ud800""#.into(), "1e999".into(), nested(128), nested(129), "{} {}".into()];
+    let follower = Everview::follow_backend("bank", Silent).start().unwrap();
+
+    for data in odd.into_iter().chain([" ".into()]) {
+        let mut command = book("ada", 5);
+        command.data = data;
+        drop(follower.dispatch(command));
+    }
+
+    let pending = follower.pending().get();
+    assert_eq!(pending.last().unwrap().command.data, "{}");
+    for queued in pending.iter() {
+        serde_json::to_string(&queued.command).unwrap();
+    }
 }

@@ -47,6 +47,10 @@ impl FollowerSession {
         if let Some((name, _)) = command.metadata.pop() {
             return Err(Error::Metadata(name));
         }
+        // A node reads no data as an empty object.
+        if command.data.trim().is_empty() {
+            command.data = "{}".into();
+        }
         // A backend's `push` could only fail on it, which would hold back all later commands.
         if Json::parse(&command.data).is_err() {
             let found = command.data.chars().take(MAX_QUOTED_CHARS).collect();
