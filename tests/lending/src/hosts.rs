@@ -119,7 +119,7 @@ async fn a_follower_queues_only_data_that_a_backend_can_write() {
 
     let pending = follower.pending().get();
     assert_eq!(pending.last().unwrap().command.data, "{}");
-    for queued in pending.iter() {
+    for queued in &pending {
         serde_json::to_string(&queued.command).unwrap();
     }
 }
