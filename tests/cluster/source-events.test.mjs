@@ -60,7 +60,7 @@ test("Marten, message-db and a mapping are read", async (context) => {
     `CREATE TABLE mt_events (seq_id bigint, id uuid, stream_id varchar, data jsonb, type varchar, timestamp timestamptz, tenant_id varchar);
     CREATE SCHEMA message_store;
     CREATE TABLE message_store.messages (global_position bigint, time timestamp, stream_name text, type text, data jsonb, id uuid);
-    CREATE TABLE own (number int, meta jsonb, account int, body text); ${insert(1, "*DEFAULT*")}`,
+    CREATE TABLE own (number int, meta jsonb, account numeric, body text); ${insert(1, "*DEFAULT*")}`,
   );
   await team.serve(`events.mt_events.layout = "marten"
     events.messages = { layout = "message-db", table = "message_store.messages" }

@@ -321,11 +321,12 @@ test("clients have the order of enums, and `enum_fallback` changes nothing", asy
 test("a quotient is truncated by the types of its columns, as in PostgreSQL", async (context) => {
   const team = await new Team().open(
     context,
-    `CREATE TABLE goods (id int PRIMARY KEY, stock int, price numeric, weight float8);
-    INSERT INTO goods VALUES (1, 7, 7, 7)`,
+    `CREATE TABLE goods (id int PRIMARY KEY, stock int, price numeric, weight float8, wei numeric(78));
+    INSERT INTO goods VALUES (1, 7, 7, 7, 1.5e18)`,
   );
-  const sql = "SELECT stock / 2 AS stock, price / 2 AS price, weight / 2 AS weight FROM goods";
-  await team.serve(`views.halves.sql = "${sql}"\n[tables.goods]\nkey = "id"\ncolumns = ["stock", "price", "weight"]`);
+  const sql = `SELECT stock / 2 AS stock, price / 2 AS price, weight / 2 AS weight, wei / ${10n ** 18n} AS ether FROM goods`;
+  await team.serve(`views.halves.sql = "${sql}"
+    tables.goods = { key = "id", columns = ["stock", "price", "weight", "wei"] }`);
   await team.synced();
-  assert.deepEqual(await team.rows("halves"), [{ stock: 3, price: 3.5, weight: 3.5 }]);
+  assert.deepEqual(await team.rows("halves"), [{ stock: 3, price: 3.5, weight: 3.5, ether: 1.5 }]);
 });

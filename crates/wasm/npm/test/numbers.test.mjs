@@ -166,12 +166,14 @@ test(`every number returns through Rows, deciders and reactions, seed ${SEED}`, 
   }
 });
 
-test("the deciders of a node get large integers exactly", async (context) => {
+test("the deciders of a node get large integers exactly, also with the point of a `numeric`", async (context) => {
   const all = [ACCOUNT, 2n ** 53n, -(2n ** 63n), 2n ** 63n - 1n, 10n ** 18n, 10n ** 19n, 10n ** 30n + 1n];
 
-  const { seen } = await throughNode(context, all.map(String));
+  const { seen } = await throughNode(context, [...all.map(String), ...all.map((n) => `${n}.0`)]);
 
-  for (const { subject, way, n, kind } of seen) assert.deepEqual([way, n, kind], [way, all[Number(subject)], "bigint"]);
+  for (const { subject, way, n, kind } of seen) {
+    assert.deepEqual([way, n, kind], [way, all[Number(subject) % all.length], "bigint"]);
+  }
 });
 
 test("a node loads a module with `bigints`, which `defineApp` refuses", async (context) => {

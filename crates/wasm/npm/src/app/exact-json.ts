@@ -5,8 +5,11 @@ import { takeValue } from "./take-value.js";
 /** Most texts have no large integer, and need only `JSON.parse`. */
 const MAY_HAVE_LARGE_INTEGER = /(?:^|[[:,\s])-?\d{16}/;
 
-/** A string, or an integer that may be unsafe. No view holds more than 309 digits, and `BigInt` is slow for far more. */
-const STRING_OR_INTEGER = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.eE+-])-?\d{16,309}(?![\d.eE])/g;
+/**
+ * A string, or an integer that may be unsafe. A whole `numeric` of PostgreSQL ends in `.0`. No view holds more than 309
+ * digits, and `BigInt` is slow for far more.
+ */
+const STRING_OR_INTEGER = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.eE+-])(-?\d{16,309})(?:\.0)?(?![\d.eE])/g;
 
 type Replacer = (name: string, value: unknown) => unknown;
 
@@ -15,7 +18,9 @@ export function parseExact(text: string): unknown {
   const rounded: unknown = JSON.parse(text);
   if (!MAY_HAVE_LARGE_INTEGER.test(text)) return rounded;
   // Not every host gives a reviver the digits. So the text is parsed again, with these integers in quotes.
-  const quoted = text.replace(STRING_OR_INTEGER, (it) => (it[0] === '"' || Number.isSafeInteger(+it) ? it : `"${it}"`));
+  const quoted = text.replace(STRING_OR_INTEGER, (it, digits?: string) =>
+    digits === undefined || Number.isSafeInteger(+digits) ? it : `"${digits}"`,
+  );
   return quoted === text ? rounded : withDigits(rounded, JSON.parse(quoted));
 }
 

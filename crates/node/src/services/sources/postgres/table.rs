@@ -171,7 +171,7 @@ impl FollowedTable {
                 }
                 SourceCell::Kept(value) => json.push_str(value.text()),
                 SourceCell::Text(text) => {
-                    if let Some(loss) = column.write(text, &mut json) {
+                    if let Some(loss) = self.write(column, text, &mut json) {
                         note(column, loss);
                     }
                 }
@@ -188,6 +188,21 @@ impl FollowedTable {
         self.row_with_losses(&fewer, max_bytes, notices, lost)
     }
 
+    /// Appends a value as JSON. The view of a plain table divides numbers without a point as integers, so a
+    /// whole decimal gets one. An event table has no such view, and its numbers may name events and streams.
+    fn write(
+        &self,
+        column: &CatalogColumn,
+        text: &str,
+        out: &mut String,
+    ) -> Option<ConversionLoss> {
+        let loss = column.write(text, out);
+        if !self.has_events() && column.looks_like_integer(text) {
+            out.push_str(".0");
+        }
+        loss
+    }
+
     /// Returns the key of a row as its view has it, unless that would be another value.
     pub(super) fn key(
         &self,
@@ -197,7 +212,8 @@ impl FollowedTable {
         let part = |column: &CatalogColumn, cell: &SourceCell<'_>| {
             let SourceCell::Text(text) = cell else { return None };
             let mut json = String::new();
-            let is_exact = text.len() <= MAX_NAME_BYTES && column.write(text, &mut json).is_none();
+            let is_exact =
+                text.len() <= MAX_NAME_BYTES && self.write(column, text, &mut json).is_none();
             Value::from_json(Json::parse(&json).ok().filter(|_| is_exact)?)
         };
         let parts = self.columns.iter().zip(cells).take(self.definition.key.len());

@@ -160,14 +160,9 @@ impl CatalogColumn {
         self.write_within(self.arrays, text, out)
     }
 
-    /// Returns true for a whole `numeric` or float. Views divide a source's numbers without a point as
-    /// integers. A long one stays as it is, so that JavaScript gets all its digits.
-    fn needs_point(&self, text: &str) -> bool {
-        let digits = text.trim_start_matches('-');
-        self.kind == ValueKind::Number
-            && digits.len() <= f64::DIGITS as usize
-            && digits.bytes().all(|byte| byte.is_ascii_digit())
-            && self.view_type() == Some(ColumnType::Decimal)
+    /// Returns true for a `numeric` or float whose text a view would take for an integer.
+    pub(super) fn looks_like_integer(&self, text: &str) -> bool {
+        self.view_type() == Some(ColumnType::Decimal) && text.parse::<i64>().is_ok()
     }
 
     fn write_within(&self, arrays: u8, text: &str, out: &mut String) -> Option<ConversionLoss> {
@@ -179,8 +174,6 @@ impl CatalogColumn {
         } else if let Err(lost) = self.kind.write(text, out) {
             out.push_str("null");
             loss = Some(lost);
-        } else if self.needs_point(text) {
-            out.push_str(".0");
         } else if self.kind == ValueKind::Number && self.arrays == 0 && is_rounded(text) {
             loss = Some(ConversionLoss::Rounded);
         }
