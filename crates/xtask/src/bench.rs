@@ -70,9 +70,6 @@ pub(crate) struct BenchOptions {
     /// Measure one round of 50,000 events, to see that everything runs. The figures mean little.
     #[arg(long, conflicts_with_all = ["events", "rounds"])]
     quick: bool,
-    /// The `everview` command of commit 34c20cb, for `node`. Without this it is built.
-    #[arg(long, value_name = "FILE")]
-    release: Option<PathBuf>,
 }
 
 /// A measurement.
@@ -118,7 +115,7 @@ enum Bench {
     Queue,
     /// The time until the dashboard of a node with this many events shows right rows.
     FirstRows,
-    /// A node with a log of this many events and of ten times as many, beside the first release.
+    /// A node with a log of this many events and of ten times as many.
     Node,
     /// Erasures from logs of these two lengths, and the waits of another user meanwhile.
     Erasure,
@@ -320,7 +317,7 @@ fn run_with_packages(options: &BenchOptions, size: Size, report: &mut Report) ->
 
 fn run_on_nodes(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
     if options.wants(Bench::Node) {
-        growth::run(size, options.release.as_deref(), report)?;
+        growth::run(size, report)?;
     }
     if options.wants(Bench::Erasure) {
         erasure::run(size, report)?;

@@ -1,6 +1,6 @@
-// Measures a node as its log grows, in turns with an earlier release. `cargo xtask bench --only node` runs it:
+// Measures a node as its log grows. `cargo xtask bench --only node` runs it:
 //
-//   node node.mjs EVERVIEW RELEASE PACKAGE PYTHON NATS EVENTS ROUNDS
+//   node node.mjs EVERVIEW PACKAGE PYTHON NATS EVENTS ROUNDS
 //
 // It prints the figures as JSON, for logs of EVENTS events and of ten times as many. TMPDIR must be on a disk.
 
@@ -23,9 +23,8 @@ import { pathToFileURL } from "node:url";
 
 import { batches, folder, listening, note, ORDERS, printFigures, seconds } from "./long-log.mjs";
 
-const [everview, release, packageFolder, python, nats] = process.argv.slice(2);
-const [EVENTS, ROUNDS] = process.argv.slice(7).map(Number);
-const PROGRAMS = Object.entries({ everview, release });
+const [everview, packageFolder, python, nats] = process.argv.slice(2);
+const [EVENTS, ROUNDS] = process.argv.slice(6).map(Number);
 
 /** The requests at a time, and the events of a round of writes. */
 const [CONNECTIONS, WRITTEN] = [4, Math.ceil(EVENTS / 5_000) * 500];
@@ -96,39 +95,33 @@ async function longestRead(node: Node): Promise<number> {
   return longest * 1_000;
 }
 
-/** Measures both programs on the same log, which this leaves longer by its rounds of writes. */
-async function measureNodes(size: number, head: number) {
-  const nodes = new Map<string, Node>();
-  for (const [who, command] of PROGRAMS) {
-    const node = await start(command, who, ORDERS);
-    // The release folds its past in the background, which would slow down what follows.
-    if (who === "release") await node.ask("/views/top_customers?at=1");
-    nodes.set(who, node);
-  }
+/** Measures a node on the copy of the log, which this leaves longer by its rounds of writes. */
+async function measureNode(size: number, head: number) {
+  const node = await start(everview, "copy", ORDERS);
   for (let round = 0; round < ROUNDS; round += 1) {
     const bodies = batches(head + round * WRITTEN, WRITTEN);
-    for (const [who, node] of nodes)
-      note("writes", size, who, WRITTEN / (await seconds(() => node.write(bodies, "orders"))));
+    note("writes", size, "everview", WRITTEN / (await seconds(() => node.write(bodies, "orders"))));
     note("writes", size, "postgres", WRITTEN / (await postgres.write(bodies)));
   }
-  for (const [who, node] of nodes) note("written", size, who, node.writtenBytes() / (ROUNDS * WRITTEN));
-  for (const [who, node] of nodes) note("memory-orders", size, who, node.megabytes());
-  for (let round = 0; round < ROUNDS; round += 1) {
-    for (const [who, node] of nodes) note("longest-read", size, who, await longestRead(node));
-  }
-  for (const node of nodes.values()) await node.end("SIGKILL");
-  const answers = [];
-  for (const [who, command] of PROGRAMS) {
-    const began = performance.now();
-    const node = await start(command, who, ORDERS);
-    note("ready", size, who, (performance.now() - began) / 1_000);
-    const at = () => node.ask(`/views/top_customers?at=${Math.floor(head * 0.61)}`);
-    note("first-past", size, who, await seconds(async () => answers.push([await at()])));
-    note("memory-past", size, who, node.megabytes());
-    answers.push([await node.ask("/views/top_customers")]);
-    await node.end("SIGTERM");
-  }
-  assert.deepEqual(answers.slice(0, 2), answers.slice(2), "both programs have the same rows and digests");
+  note("written", size, "everview", node.writtenBytes() / (ROUNDS * WRITTEN));
+  note("memory-orders", size, "everview", node.megabytes());
+  for (let round = 0; round < ROUNDS; round += 1) note("longest-read", size, "everview", await longestRead(node));
+  const before = await node.ask("/views/top_customers");
+  await node.end("SIGKILL");
+
+  const began = performance.now();
+  const again = await start(everview, "copy", ORDERS);
+  note("ready", size, "everview", (performance.now() - began) / 1_000);
+  const past = `/views/top_customers?at=${Math.floor(head * 0.61)}`;
+  note(
+    "first-past",
+    size,
+    "everview",
+    await seconds(async () => assert.equal((await again.ask(past)).rows.length, 10)),
+  );
+  note("memory-past", size, "everview", again.megabytes());
+  assert.deepEqual(await again.ask("/views/top_customers"), before, "the same rows and digest as before the kill");
+  await again.end("SIGTERM");
 }
 
 /** Measures an ordinary start, and that of another program file. */
@@ -138,7 +131,7 @@ async function measureUpdate(size: number) {
     cpSync(everview, updated);
     for (const [name, command] of Object.entries({ restart: everview, update: updated })) {
       const began = performance.now();
-      const node = await start(command, "everview", ORDERS);
+      const node = await start(command, "copy", ORDERS);
       note(name, size, "everview", (performance.now() - began) / 1_000);
       await node.end("SIGTERM");
     }
@@ -148,15 +141,13 @@ async function measureUpdate(size: number) {
 /** Measures a start that folds the whole log into a view of 100 rows, and the memory after more events. */
 async function measureSmallView(size: number, head: number) {
   const bodies = batches(head, WRITTEN);
-  for (const [who, command] of PROGRAMS) {
-    const began = performance.now();
-    const node = await start(command, who, ARTICLES);
-    note("refold", size, who, (performance.now() - began) / 1_000);
-    await node.write(bodies, "articles");
-    assert.equal((await node.ask("/views/articles")).rows.length, 100);
-    note("memory-articles", size, who, node.megabytes());
-    await node.end("SIGTERM");
-  }
+  const began = performance.now();
+  const node = await start(everview, "copy", ARTICLES);
+  note("refold", size, "everview", (performance.now() - began) / 1_000);
+  await node.write(bodies, "articles");
+  assert.equal((await node.ask("/views/articles")).rows.length, 100);
+  note("memory-articles", size, "everview", node.megabytes());
+  await node.end("SIGTERM");
 }
 
 /** Measures the package until it has the rows of a node, and of a file with the same events. */
@@ -184,22 +175,19 @@ async function measureClient(size: number, node: Node) {
 async function measureNewNode(size: number) {
   const options = ["--jetstream", "--store_dir", join(folder, "nats"), "--addr", "127.0.0.1", "--port", "-1"];
   const store = await listening(nats, options, /(?<=client connections on )[\d.:]+/);
-  const joined = (command: string, data: string) =>
-    start(command, data, ORDERS, "--log", `nats://${store.address}/shop`);
-  const first = await joined(everview, "first");
+  const joined = (data: string) => start(everview, data, ORDERS, "--log", `nats://${store.address}/shop`);
+  const first = await joined("first");
   for (let head = 0; head < size * EVENTS; head += WRITTEN) await first.write(batches(head, WRITTEN), "orders");
   const { rows } = await first.ask("/views/top_customers");
   await first.end("SIGTERM");
   for (let round = 0; round < ROUNDS; round += 1) {
-    for (const [who, command] of PROGRAMS) {
-      execFileSync("sync");
-      const began = performance.now();
-      const node = await joined(command, "new");
-      note("new-node", size, who, (performance.now() - began) / 1_000);
-      assert.deepEqual((await node.ask("/views/top_customers")).rows, rows);
-      await node.end("SIGKILL");
-      rmSync(join(folder, "new"), { recursive: true });
-    }
+    execFileSync("sync");
+    const began = performance.now();
+    const node = await joined("new");
+    note("new-node", size, "everview", (performance.now() - began) / 1_000);
+    assert.deepEqual((await node.ask("/views/top_customers")).rows, rows);
+    await node.end("SIGKILL");
+    rmSync(join(folder, "new"), { recursive: true });
   }
   await store.end("SIGTERM");
 }
@@ -212,7 +200,7 @@ function measureReplay(size: number) {
 }
 
 await measureNewNode(1);
-// The rounds of writes go to copies of the nodes' log, but to the only table of PostgreSQL, which is then ahead.
+// The rounds of writes go to a copy of the node's log, but to the only table of PostgreSQL, which is then ahead.
 let postgresHead = 0;
 let head = 0;
 for (const size of [1, 10]) {
@@ -226,14 +214,14 @@ for (const size of [1, 10]) {
   if (size === 1) await measureClient(size, node);
   await node.end("SIGTERM");
   measureReplay(size);
-  for (const [who] of PROGRAMS) cpSync(join(folder, "log"), join(folder, who), { recursive: true });
-  // Otherwise the copies would be written to the disk during the measurements.
+  cpSync(join(folder, "log"), join(folder, "copy"), { recursive: true });
+  // Otherwise the copy would be written to the disk during the measurements.
   execFileSync("sync");
-  await measureNodes(size, head);
+  await measureNode(size, head);
   postgresHead = head + ROUNDS * WRITTEN;
   await measureUpdate(size);
   await measureSmallView(size, head + ROUNDS * WRITTEN);
-  for (const [who] of PROGRAMS) rmSync(join(folder, who), { recursive: true });
+  rmSync(join(folder, "copy"), { recursive: true });
 }
 await postgres.stop();
 printFigures();

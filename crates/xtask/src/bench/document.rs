@@ -129,17 +129,13 @@ fn visit(report: &Report) -> String {
     out
 }
 
-/// Leaves out the figures of the release, which only the printed report has.
 fn growth(report: &Report) -> String {
     let mut out = String::new();
-    for (name, unit, peer, words) in growth::FIGURES {
-        let other = growth::PEERS.into_iter().find(|(who, _)| *who == peer);
-        for (who, words) in [("everview", words)].into_iter().chain(other) {
-            let row = |length| report.get(&format!("node-{name}-{length}x"), who).map(number);
-            if let [Some(short), long] = growth::LENGTHS.map(row) {
-                let long = long.unwrap_or("–".into());
-                let _ = writeln!(out, "| {words} | {unit} | {short} | {long} |");
-            }
+    for (name, who, unit, words) in growth::FIGURES {
+        let row = |length| report.get(&format!("node-{name}-{length}x"), who).map(number);
+        if let [Some(short), long] = growth::LENGTHS.map(row) {
+            let long = long.unwrap_or("–".into());
+            let _ = writeln!(out, "| {words} | {unit} | {short} | {long} |");
         }
     }
     if !out.is_empty() {
