@@ -82,6 +82,8 @@ export function mainThreadMs() {
 }
 
 function heap() {
+  // Buffers are freed in the background, and only the next collection waits for that.
+  globalThis.gc();
   globalThis.gc();
   return process.memoryUsage().heapUsed + process.memoryUsage().external;
 }
