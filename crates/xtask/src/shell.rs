@@ -33,6 +33,10 @@ pub(crate) fn cargo(arguments: &str) -> Command {
         cargo = command("nice");
         cargo.args(["-n", "19", "cargo"]);
     }
+    if cfg!(target_os = "linux") && env::var_os("MALLOC_CONF").is_none() {
+        // With huge pages, the compiler's allocator saves it about a tenth of its time in a virtual machine.
+        cargo.env("MALLOC_CONF", "thp:always,metadata_thp:always");
+    }
     cargo.args(arguments.split_whitespace());
     cargo
 }
