@@ -76,16 +76,15 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     gate.dashboard()?;
     wasm::compile()?;
     let site = project::empty_target("seats")?;
-    let bind = |pages: &[&str]| {
-        pages.iter().try_for_each(|page| {
-            Bindgen::new().input_path(Build::Quick.module(page)).web(true)?.generate(&site)
-        })
-    };
-    // Each takes seconds on one core.
-    shell::both(
-        || bind(&["seats-page", "pantry-page"]),
-        || bind(&["examples/faulty-page", "examples/faulty-backend", "pantry_js"]),
-    )?;
+    for page in [
+        "seats-page",
+        "examples/faulty-page",
+        "examples/faulty-backend",
+        "pantry-page",
+        "pantry_js",
+    ] {
+        Bindgen::new().input_path(Build::Quick.module(page)).web(true)?.generate(&site)?;
+    }
     if gate.is_full {
         // It is built alone, since the features of the page would add imports that the package lacks.
         Build::Published.compile("--package seats-npm")?;
