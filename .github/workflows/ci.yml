@@ -49,7 +49,9 @@ jobs:
           echo "$RUNNER_TEMP/$name" >> "$GITHUB_PATH"
       - uses: Swatinem/rust-cache@v2
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
+        run: |
+          .ci/run
+          CARGO_INCREMENTAL=0 cargo xtask test --slow --require-programs
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         # Without a terminal, the checks do not use sudo by themselves.
         run: |

@@ -49,9 +49,6 @@ pub(crate) struct TestOptions {
     /// Also run the slow steps: clusters under faults, earlier releases, and more in the browser.
     #[arg(long)]
     slow: bool,
-    /// Also run the lints. Clippy then uses the time in which the slow tests wait.
-    #[arg(long, requires = "slow")]
-    lint: bool,
     /// Run the lints and every step, with release builds, and with all cases instead of samples.
     #[arg(long, env = FULL_VARIABLE, value_parser = clap::builder::FalseyValueParser::new())]
     full: bool,
@@ -79,8 +76,6 @@ pub(crate) fn lint(options: &LintOptions) -> ExitCode {
 pub(crate) fn test(options: &TestOptions) -> ExitCode {
     let tiers: &[_] = if options.full {
         &[LINT, TEST, SLOW, FULL]
-    } else if options.lint {
-        &[LINT, TEST, SLOW]
     } else if options.slow {
         &[TEST, SLOW]
     } else {
