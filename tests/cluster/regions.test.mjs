@@ -535,11 +535,13 @@ test("regions tell when their definitions differ, and stay ready", async (contex
 test("a region tells when an event has changed on its way, so that its rows differ", async (context) => {
   const regions = await started(context, 0, { isApart: true });
   const [one, two] = regions.nodes;
-  const [peer, close] = await listen(async (asked, answer) => {
+  const relay = async (asked, answer) => {
     const from = await fetch(one.url + asked.url);
     const { "content-encoding": _, "content-length": __, ...headers } = Object.fromEntries(from.headers);
     answer.writeHead(from.status, headers).end((await from.text()).replace('"cents":1', '"cents":9'));
-  });
+  };
+  // A request may be under way when the test ends and its node is killed.
+  const [peer, close] = await listen((asked, answer) => relay(asked, answer).catch(() => answer.destroy()));
   context.after(close);
   await two.kill();
   two.command[two.command.indexOf("--peer") + 1] = peer;
