@@ -12,7 +12,7 @@ use super::{definitions, table};
 use crate::spill::tests::MemoryFile;
 use crate::{
     Capsule, ColdStorage, Definitions, Edit, Engine, Epoch, Event, Format, Intake, Limits, Mapping,
-    NewEvent, Position, Reader, RefuseReason, Refused,
+    NewEvent, NoticeKind, Position, Reader, RefuseReason, Refused,
 };
 
 /// Returns JSON values with all kinds of types, nesting and fields.
@@ -175,6 +175,10 @@ fn not_new(engine: &Engine) -> u64 {
     duplicates + refusals.iter().filter(is_late).count() as u64
 }
 
+fn has_wrapped_input(engine: &Engine) -> bool {
+    engine.notices().iter().any(|notice| matches!(notice.remark, NoticeKind::Wrapped { .. }))
+}
+
 proptest! {
     #[test]
     fn an_event_is_read_the_same_whatever_came_before_it(given in given()) {
@@ -184,8 +188,11 @@ proptest! {
             let before = all.head();
             let known = not_new(&all);
             give(&mut all, &mut inputs, number, given);
-            if known == not_new(&all) {
-                let alone = engine_from(number, core::slice::from_ref(given));
+            let alone = engine_from(number, core::slice::from_ref(given));
+            // The first object of an input decides whether all its objects wrap lists of records.
+            let may_wrap = matches!(given, EngineInput::Record(input, _) if input + 1 == INPUTS)
+                && (has_wrapped_input(&all) || has_wrapped_input(&alone));
+            if known == not_new(&all) && !may_wrap {
                 let said = |engine: &Engine, after| {
                     engine.log().after(after).map(|event| content(&event)).collect::<Vec<_>>()
                 };
