@@ -7,6 +7,7 @@
 import { detailsOf } from "../app/rejection.js";
 import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
+import { ADOPT_TYPE } from "../messages/backend.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "../messages/offline-state.js";
 import { Dispatcher } from "./outbox/dispatcher.js";
 import type { OutboxEntry, QueuedCommand } from "./outbox/entry.js";
@@ -202,6 +203,15 @@ export class Outbox {
     const wasKept = await this.#records?.withdraw(key);
     this.#skipped.delete(key);
     return wasKept || queued.length > 0;
+  }
+
+  /**
+   * Resolves to true for a part of an adoption that another tab has ended. A tab that sleeps does not hear of that, and the
+   * key does not protect the backend: after a failure, the same events go with new keys.
+   */
+  async isObsolete(key: string): Promise<boolean> {
+    const isPart = ({ shown }: OutboxEntry) => shown.key === key && shown.type === ADOPT_TYPE && shown.isKept;
+    return this.#queued.some(isPart) && (await this.#records?.lacks(key)) === true;
   }
 
   /** Removes a rejected command for good. */

@@ -1,7 +1,7 @@
 // Spares a backend the repeats of a stored command, which every tab finds and would push. A tab holds a Web Lock during
 // a push, and leaves a receipt before it lets go. The next tab takes the outcome from that receipt.
 //
-// Only the number of requests depends on this. Where a lock or a receipt fails, the command is pushed again with its key.
+// Only the number of requests depends on the lock and the receipts. Where one fails, the command is pushed again.
 
 import type { Command } from "../exports.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
@@ -28,13 +28,16 @@ interface Receipt {
 export class PushLock {
   #storage: StorageQueue;
   #scope: string;
+  #isObsolete: (key: string) => Promise<boolean>;
   #lock: TabLock | undefined;
   #reloads = 0;
   /** The backend may have lost the commands of receipts from before this visit, or before the last reload. */
   #trustedSince = Date.now();
 
-  constructor(storage: StorageQueue, user: string, backend: string) {
+  /** A command for which `isObsolete` holds is not pushed. Its prediction ends with the next catch-up. */
+  constructor(storage: StorageQueue, user: string, backend: string, isObsolete: (key: string) => Promise<boolean>) {
     this.#storage = storage;
+    this.#isObsolete = isObsolete;
     this.#scope = JSON.stringify([user, backend]);
   }
 
@@ -60,6 +63,7 @@ export class PushLock {
       const isOwn = (receipt: Receipt) => receipt.key === key && (receipt.digest ?? digest) === digest;
       const known = receipts.find((receipt) => isOwn(receipt) && receipt.time > this.#trustedSince);
       if (known) return known.rejected;
+      if (await this.#isObsolete(key)) return undefined;
       const rejected = await push();
       const latest = [{ key, digest, time: Date.now(), rejected }, ...receipts].slice(0, MAX_RECEIPTS);
       const text = JSON.stringify({ version: RECEIPTS_VERSION, receipts: latest });

@@ -174,3 +174,36 @@ describe("adopt", { concurrency: true }, () => {
     assert.deepEqual(shown, [5, 8, 5]);
   });
 });
+
+// By itself, since it silences the channels of all tabs.
+test("a tab that has slept through a failed adoption and the next one sends no part of the first", async (context) => {
+  const guest = await guestWith(
+    context,
+    upTo(1_200).map((it) => deposited(it)),
+  );
+  const bank = Object.assign(new AdoptingBank(), { decide: (number) => (number === 0 ? "reject" : "append") });
+  const keep = newKeep();
+  const { db } = await follow(context, bank, { keep });
+  const { promise: mayAnswer, resolve: answer } = Promise.withResolvers();
+  bank.aroundPush = (run) => mayAnswer.then(run);
+  const failed = assert.rejects(db.adopt(guest.keep), { code: "command-rejected" });
+  await until(() => bank.pushes.length > 0);
+  let isAsleep = false;
+  const gated = (call) => (argument) => (isAsleep ? Promise.reject(new Error("offline")) : bank[call](argument));
+  const other = await follow(context, { name: bank.name, pull: gated("pull"), push: gated("push") }, { keep });
+  await until(() => other.db.pending.length > 1);
+
+  isAsleep = true;
+  context.mock.method(BroadcastChannel.prototype, "postMessage", () => {});
+  // So it has only the later parts, as if it had opened just after the rejection of the first.
+  await other.db.withdraw(bank.pushes[0].key);
+  answer();
+  await failed;
+  await db.adopt(guest.keep);
+  assert.ok(other.db.pending.length > 0);
+  isAsleep = false;
+  await until(() => other.db.pending.length === 0 || bank.log.length > 1_200);
+
+  assert.deepEqual(amountsOf(bank.log), upTo(1_200));
+  await until(() => other.balance() === 720_600);
+});

@@ -125,6 +125,11 @@ export class CommandRecords {
     return this.#withdrawals.some(({ key, time }) => key === shown.key && time === shown.time);
   }
 
+  /** Resolves to true if the storage has no record of a command now, and to undefined if it cannot tell. */
+  lacks(key: string): Promise<boolean | undefined> {
+    return this.#storage.run(UPKEEP, async (store) => (await getCommands(store, [await nameOf(key)])).size === 0);
+  }
+
   /** Writes the commands that are not stored yet, and retries with backoff if that fails. */
   async flush(): Promise<void> {
     const isWritten = await this.#storage.run(COMMANDS, (store) => this.#write(store).then(() => true));
