@@ -105,7 +105,8 @@ export function serveTab(db, { hasBackend, shape, guest }, device) {
     const file = hasBackend ? undefined : await exported(db);
     const rows = byStream(await db.query(STREAMS));
     const owners = Object.fromEntries((await db.query({ view: "names" })).map(({ name, owner }) => [name, owner]));
-    const rejected = db.rejected.map(({ stream }) => stream);
+    // A process is not told when the one that adopts dismisses a rejected part.
+    const rejected = db.rejected.map(({ stream }) => stream).filter((stream) => guest || stream !== "adoption");
     tell({
       kind: "state",
       isAdopting,
