@@ -130,7 +130,8 @@ export class OfflineSync {
 
   /** Returns the lock for the pushes to a backend. Without a storage, tabs share no commands and need none. */
   pushLock(backend: string): PushLock | undefined {
-    return this.#storage && new PushLock(this.#storage, this.#user, backend, (key) => this.outbox.isObsolete(key));
+    const isObsolete = this.outbox.isObsolete.bind(this.outbox);
+    return this.#storage && new PushLock(this.#storage, this.#user, backend, isObsolete);
   }
 
   /** Throws `add-refused` with a storage, which only caches the log of a server. */

@@ -206,12 +206,13 @@ export class Outbox {
   }
 
   /**
-   * Resolves to true for a part of an adoption that another tab has ended. A tab that sleeps does not hear of that, and the
-   * key does not protect the backend: after a failure, the same events go with new keys.
+   * Resolves to true for a part of an adoption that another tab has ended. A frozen tab or another process receives no
+   * message about that, and the key does not protect the backend: after a failure, the same events go with new keys.
    */
-  async isObsolete(key: string): Promise<boolean> {
-    const isPart = ({ shown }: OutboxEntry) => shown.key === key && shown.type === ADOPT_TYPE && shown.isKept;
-    return this.#queued.some(isPart) && (await this.#records?.lacks(key)) === true;
+  async isObsolete(type: string, key: string): Promise<boolean> {
+    if (type !== ADOPT_TYPE) return false;
+    const wasKept = this.#queued.some(({ shown }) => shown.key === key && shown.isKept);
+    return wasKept && (await this.#records?.lacks(key)) === true;
   }
 
   /** Removes a rejected command for good. */

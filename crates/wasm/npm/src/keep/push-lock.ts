@@ -5,6 +5,7 @@
 
 import type { Command } from "../exports.js";
 import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import type { Outbox } from "./outbox.js";
 import type { StorageQueue } from "./storage-queue.js";
 import { TabLock } from "./tab-lock.js";
 
@@ -28,14 +29,14 @@ interface Receipt {
 export class PushLock {
   #storage: StorageQueue;
   #scope: string;
-  #isObsolete: (key: string) => Promise<boolean>;
+  #isObsolete: Outbox["isObsolete"];
   #lock: TabLock | undefined;
   #reloads = 0;
   /** The backend may have lost the commands of receipts from before this visit, or before the last reload. */
   #trustedSince = Date.now();
 
   /** A command for which `isObsolete` holds is not pushed. Its prediction ends with the next catch-up. */
-  constructor(storage: StorageQueue, user: string, backend: string, isObsolete: (key: string) => Promise<boolean>) {
+  constructor(storage: StorageQueue, user: string, backend: string, isObsolete: Outbox["isObsolete"]) {
     this.#storage = storage;
     this.#isObsolete = isObsolete;
     this.#scope = JSON.stringify([user, backend]);
@@ -63,7 +64,7 @@ export class PushLock {
       const isOwn = (receipt: Receipt) => receipt.key === key && (receipt.digest ?? digest) === digest;
       const known = receipts.find((receipt) => isOwn(receipt) && receipt.time > this.#trustedSince);
       if (known) return known.rejected;
-      if (await this.#isObsolete(key)) return undefined;
+      if (await this.#isObsolete(type, key)) return undefined;
       const rejected = await push();
       const latest = [{ key, digest, time: Date.now(), rejected }, ...receipts].slice(0, MAX_RECEIPTS);
       const text = JSON.stringify({ version: RECEIPTS_VERSION, receipts: latest });
