@@ -166,6 +166,7 @@ impl Driver {
             }
         }
         while let Some(call) = client.next_call() {
+            client.note_date(date());
             self.start_call(call);
         }
         self.listener.end_step(client, input);

@@ -12,7 +12,7 @@ use everview_sync::client::{
 };
 use everview_sync::definitions;
 use everview_sync::javascript::{FollowerOutput, FollowerState, FollowerStep, KeptEvents, moment};
-use js_sys::{Array, Math, Uint8Array};
+use js_sys::{Array, Date, Math, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
@@ -226,6 +226,7 @@ impl Follower {
             self.changes += u32::from(head != engine.inner.head());
         }
         while let Some(call) = self.client.next_call() {
+            self.client.note_date(moment(Date::now()));
             outputs.push(call.into());
         }
         let delay = if self.is_building { 0 } else { self.client.until().millis_since(now) };

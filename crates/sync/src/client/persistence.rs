@@ -5,6 +5,7 @@
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
@@ -12,7 +13,7 @@ use core::ops::Range;
 use core::panic::AssertUnwindSafe;
 
 use everview_core::json::{Json, quote};
-use everview_core::{Engine, Position};
+use everview_core::{Engine, Position, Timestamp};
 
 use super::backend::LogTail;
 use super::command_queue::is_command;
@@ -39,6 +40,10 @@ pub(super) struct KeepState {
     must_ask: bool,
     /// True until it has all events that the node had then.
     pub(super) is_behind: bool,
+    /// The date at which a backend's latest catch-up began, in milliseconds, once the driver has given it.
+    pub(super) catch_up_date: Option<u64>,
+    /// The date up to which the engine has all changes of the backend.
+    pub(super) complete_date: u64,
     /// The nodes for the next start, if they were reported after this one.
     nodes: Vec<String>,
     /// The second engine of a client that has started from cached tables, until it has all events. No caller can reach
@@ -56,6 +61,14 @@ pub struct Kept {
     pub count: u64,
     /// If events were removed or moved since the last call, the number of those before them.
     pub unchanged: Option<u64>,
+    /// A text that sorts after the rank of earlier events, so that a tab which lags can spare what another has stored.
+    /// It has a scope, a time and a position, joined by `-`. Only ranks of one scope can be compared. The time is an
+    /// epoch of a server, or the date of a backend's last complete catch-up, since its cursors have no order.
+    #[doc(hidden)]
+    pub rank: String,
+    /// True if stored events must go whatever their rank, since a server may have taken them from this user.
+    #[doc(hidden)]
+    pub replaces_all: bool,
 }
 
 impl Client {
@@ -139,6 +152,18 @@ impl Client {
         self.keeping.is_behind
     }
 
+    /// Gives the date for [`Kept::rank`], before each call of a backend is made. The monotonic clock of the steps
+    /// differs between tabs, and may stop while the device sleeps.
+    #[doc(hidden)]
+    pub fn note_date(&mut self, date: Timestamp) {
+        self.keeping.catch_up_date.get_or_insert(date.millis().try_into().unwrap_or(0));
+    }
+
+    /// Notes that the engine has what a backend had when the latest catch-up began, or has dropped what it lacked.
+    pub(super) fn note_complete(&mut self) {
+        self.keeping.complete_date = self.keeping.catch_up_date.unwrap_or(0);
+    }
+
     /// Returns the state to keep, if a node is followed and the engine has all changes.
     pub fn kept(&mut self) -> Option<Kept> {
         let is_slice = self.needs_slice();
@@ -154,8 +179,10 @@ impl Client {
         let unchanged = mirror.unchanged.take().map(Position::get);
         if let Some(tail) = tail {
             head.extend([",\"backend\":", &tail, "}"]);
-            return Some(Kept { head, count, unchanged });
+            let rank = format!("backend-{:016}-{count:016}", self.keeping.complete_date);
+            return Some(Kept { head, count, unchanged, rank, replaces_all: false });
         }
+        let rank = mirror.link().rank();
         let Identity { name, has_slice, tag } = &self.identity;
         for (member, text) in [
             (",\"definitions\":", Some(&self.agreement.text)),
@@ -178,7 +205,7 @@ impl Client {
         }
         head.pop();
         head.push_str("]}");
-        Some(Kept { head, count, unchanged })
+        Some(Kept { head, count, unchanged, rank, replaces_all: unchanged.is_some() })
     }
 
     /// Returns [`Kept::head`] for a driver that keeps [`Engine::store`] instead of texts. Returns none

@@ -249,6 +249,7 @@ pub struct FollowerProgress {
 ///
 /// @internal
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Tsify)]
+#[serde(rename_all = "camelCase")]
 pub struct KeptEvents {
     /// The text from which a follower resumes.
     pub head: String,
@@ -258,6 +259,10 @@ pub struct KeptEvents {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub unchanged: Option<u64>,
+    /// A scope, a time and a position, which sort after those of earlier events.
+    pub rank: String,
+    /// True if stored events must go whatever their rank.
+    pub replaces_all: bool,
 }
 
 /// How far a command has come that the program posts itself.
@@ -359,8 +364,8 @@ impl From<client::Progress> for FollowerProgress {
 }
 
 impl From<client::Kept> for KeptEvents {
-    fn from(client::Kept { head, count, unchanged }: client::Kept) -> Self {
-        Self { head, count, unchanged }
+    fn from(client::Kept { head, count, unchanged, rank, replaces_all }: client::Kept) -> Self {
+        Self { head, count, unchanged, rank, replaces_all }
     }
 }
 

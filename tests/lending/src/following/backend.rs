@@ -1,7 +1,7 @@
 //! Followers of a backend of the program's own.
 
-use everview::follow::{Backend, BackendError, EventPage, PulledEvent, PushOutcome};
-use tokio::sync::watch;
+use everview::follow::{Backend, BackendError, EventPage, Follow, PulledEvent, PushOutcome};
+use tokio::sync::{Semaphore, watch};
 
 use super::*;
 
@@ -105,6 +105,56 @@ fn a_stored_command_waits_for_the_next_follower_of_the_same_name() {
     wait(second.connection().wait_for(|now| now.is_ready && now.pending == 0)).unwrap();
     assert_eq!(office.0.borrow().log.len(), 1);
     assert_eq!(guests(&seats_of(&second).get()), ["ann"]);
+}
+
+#[test]
+fn a_late_response_in_one_follower_leaves_the_later_events_of_another_stored() {
+    /// Holds each response until it gets a permit, and counts the pages that it has read.
+    struct Slow(BoxOffice, Arc<Semaphore>, watch::Sender<usize>);
+
+    impl Backend for Slow {
+        async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
+            let page = self.0.pull(after).await;
+            self.2.send_modify(|pages| *pages += 1);
+            self.1.acquire().await?.forget();
+            page
+        }
+    }
+
+    let office = BoxOffice::default();
+    let folder = TempDir::new().unwrap();
+    let open =
+        |follow: Follow| follow.domain(seats::domain()).keep_in(folder.path()).start().unwrap();
+    let open_slow = || {
+        let (permits, pages) = (Arc::new(Semaphore::new(0)), watch::Sender::new(0));
+        let backend = Slow(office.clone(), Arc::clone(&permits), pages.clone());
+        let follower = open(Everview::follow_backend("seats", backend));
+        wait(pages.subscribe().wait_for(|pages| 0 < *pages)).unwrap();
+        (follower, permits)
+    };
+    let offline_guests = || guests(&seats_of(&open_slow().0).get()).len();
+    office.0.send_modify(|bookings| bookings.log.push(book("A1", "bob").key("k")));
+    let (lagging, permits) = open_slow();
+    // Dates have milliseconds.
+    std::thread::sleep(Duration::from_millis(2));
+    let ann = open(Everview::follow_backend("seats", office.clone()));
+    wait(ann.dispatch(book("A2", "ann"))).unwrap();
+    let has_both = || {
+        let stores = std::fs::read_dir(folder.path()).unwrap().flatten();
+        let mut files = stores.flat_map(|it| std::fs::read_dir(it.path())).flatten().flatten();
+        files.any(|file| file.file_name().to_string_lossy().ends_with("-0000000000000002"))
+    };
+    wait(async {
+        while !has_both() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    });
+    drop(ann);
+
+    permits.add_permits(1);
+    wait(seats_of(&lagging).wait_for(|now| guests(now) == ["bob"])).unwrap();
+
+    assert_eq!([(); 10].map(|()| offline_guests()), [2; 10]);
 }
 
 #[test]

@@ -55,7 +55,7 @@ impl KeptEvents {
             if kept.unchanged.is_none() && !(may_write && cache.lacks(&kept.head, kept.count)) {
                 continue;
             }
-            cache.note_removal(kept.unchanged);
+            cache.note_removal(kept.unchanged, kept.replaces_all);
             seen_count = kept.count;
             let begun = now();
             let saved = cache.save(&store, |write| self.pass_events(&driver, write)).await;
@@ -86,7 +86,7 @@ impl KeptEvents {
         });
         if resumed != Some(true) {
             *client = self.keeping_client();
-            cache.note_removal(Some(0));
+            cache.note_removal(Some(0), true);
         }
         Ok((store, cache))
     }
@@ -100,6 +100,8 @@ impl KeptEvents {
                 head: kept.head,
                 count: kept.count,
                 unchanged: kept.unchanged,
+                rank: Some(kept.rank),
+                replaces_all: kept.replaces_all,
                 block: &block,
             });
         });

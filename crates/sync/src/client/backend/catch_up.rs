@@ -68,6 +68,7 @@ impl Client {
             self.begin_anew();
         }
         self.queue.note_catch_up();
+        self.keeping.catch_up_date = None;
         let backend = &mut self.backend;
         let new = || CatchUp { tail: backend.tail.clone(), ..CatchUp::default() };
         let mut catch_up = backend.catch_up.take().unwrap_or_else(new);
@@ -294,6 +295,7 @@ impl Client {
             self.problem = None;
         }
         self.keeping.is_behind = false;
+        self.note_complete();
         self.backend.refusal = None;
         self.backend.poll_at = self.now + self.backend.poll_ms;
         self.confirm_pushed(log);
@@ -330,6 +332,7 @@ impl Client {
         self.restart_backend();
         self.send_all_again();
         self.handshake.goal = None;
+        self.note_complete();
         let backend = &mut self.backend;
         backend.tail = LogTail::default();
         backend.rows = RowIndex::default();

@@ -2,6 +2,7 @@
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
@@ -22,15 +23,30 @@ impl Link {
         later.map_or(self.position().get(), |later| self.snapshot().0 + later)
     }
 
-    /// Appends the cursor as members of a JSON object. The epoch is left out: a server that is
-    /// restored meanwhile may have an earlier one.
-    pub(crate) fn write_cursor(&self, out: &mut String) {
+    /// Returns the cursor after the events that were passed on.
+    fn passed_cursor(&self) -> Cursor {
         let mut cursor = self.follower.cursor();
         if let Some(held) = &self.held {
             cursor.history = cursor.history.until(held.after);
             cursor.position = held.after;
             cursor.event_id = None;
         }
+        cursor
+    }
+
+    /// Returns the [rank](crate::client::Kept::rank) of a node's events. The first lineage stands for the whole log.
+    pub(crate) fn rank(&self) -> String {
+        let Cursor { history, position, .. } = self.passed_cursor();
+        let terms = history.terms();
+        let log = terms.first().map_or(Lineage::new(0), |term| term.lineage);
+        let epoch = terms.last().map_or(0, |term| term.epoch.get());
+        format!("{log}-{epoch:016}-{:016}", position.get())
+    }
+
+    /// Appends the cursor as members of a JSON object. The epoch is left out: a server that is
+    /// restored meanwhile may have an earlier one.
+    pub(crate) fn write_cursor(&self, out: &mut String) {
+        let cursor = self.passed_cursor();
         // Writing to a String cannot fail.
         let _ = write!(out, "\"position\":{},", cursor.position.get());
         write_history(&cursor.history, out);

@@ -135,7 +135,7 @@ export class EncryptedStore {
   }
 
   /** Writes texts in order, and removes those that are undefined. With a cache, the next read need not decrypt them. */
-  async update(part: string, texts: [string, string | undefined][], cache?: DecryptionCache): Promise<void> {
+  async update(part: string, texts: [string, string | Bytes | undefined][], cache?: DecryptionCache): Promise<void> {
     const records = await mapConcurrently(texts, async ([name, text]): Promise<[string, Bytes | undefined]> => {
       const whole = `${part}.${name}`;
       if (text === undefined) return [whole, undefined];

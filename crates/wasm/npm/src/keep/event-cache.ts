@@ -1,6 +1,8 @@
 // The cached events of one server URL, in content-addressed blocks. A manifest, the head, lists the blocks in order.
-// So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
-// others.
+//
+// Tabs at different cursors need no lock. The name of a head has the rank of its events, and a visit starts from the
+// highest. A tab writes the blocks that are missing and its own head, unless there is a higher one, and removes only
+// records that it has listed before. So one that lags never replaces later events, whenever its write arrives.
 
 import { type EncryptedStore, EVENTS, nameOf } from "./encrypted-store.js";
 import { type Bytes, isFull } from "./record-store.js";
@@ -20,13 +22,18 @@ const DAMAGED = "the kept events were damaged, so they are loaded from the serve
 /** The source of the events: a `Connection`, or a local log. */
 export interface EventProvider {
   readonly state?: { status: string; rewinds: number } | undefined;
-  /** Returns the head to store, the number of events, and after a removal the number of those before it. */
-  kept(): { head: string; count: number; unchanged?: number | undefined } | undefined;
+  /** Returns the follower's `KeptEvents`. The cache of a local log needs no rank, since it is only a shortcut. */
+  kept():
+    | { head: string; count: number; unchanged?: number | undefined; rank?: string; replacesAll?: boolean }
+    | undefined;
   keptBlock(from: number, to: number): Bytes | undefined;
   keptTables(count: number): Bytes | undefined;
 }
 
 export type StoredLog = [head: string, blocks: Bytes[], tables: CachedTables | undefined];
+
+/** The records of a cache by their names. Those without content are stored already. */
+type CacheRecords = Map<string, string | Bytes | undefined>;
 
 interface BlockManifest {
   client: string;
@@ -34,6 +41,12 @@ interface BlockManifest {
   blocks: string[];
   /** `BLOCK_EVENTS`. Earlier releases, whose blocks are 512 lines of JSON, leave it out. */
   blockEvents?: number;
+}
+
+/** Returns true if one head has later events than another. A date in the future shows a clock that was set back. */
+function outranks(name: string, other: string): boolean {
+  const [, scope, time] = name.split("-");
+  return name > other && scope === other.split("-")[1] && Number(time) <= Date.now();
 }
 
 export class EventCache {
@@ -45,10 +58,15 @@ export class EventCache {
   #loaded: StoredLog | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
   #head: BlockManifest = { client: "", count: 0, blocks: [] };
+  #headName = "";
+  /** The names of the records that were last listed or written. */
+  #listed = new Set<string>();
   /** The number of events at the last read or write. Further ones have come from the server since. */
   #seenCount = 0;
   /** True if the storage may have something that the engine no longer has. */
   #hasRemoved = true;
+  /** True if that must go even from a head with a higher rank. */
+  #replacesAll = false;
   /** True once the storage is another user's, or has had no room: trying again would take it from the commands. */
   #isGivenUp = false;
   #isResumed = false;
@@ -63,8 +81,8 @@ export class EventCache {
   async load(): Promise<void> {
     await this.#storage.run(undefined, async (store) => {
       this.#part = `${EVENTS}.${await nameOf(this.#urls)}`;
-      // In a folder, another process may be in the middle of a write.
-      if ((await this.#read(store)) || (await this.#read(store))) return;
+      // In a folder, another process may be in the middle of a write. So lower heads are tried only the second time.
+      if ((await this.#read(store, 1)) || (await this.#read(store))) return;
       this.#storage.note(DAMAGED);
       await this.#remove(store);
     });
@@ -121,21 +139,27 @@ export class EventCache {
     if (write) void this.#storage.run(undefined, write);
   }
 
-  async #read(store: EncryptedStore): Promise<boolean> {
+  /** Reads the highest head whose blocks are all there. Returns false if there are records, but no such head. */
+  async #read(store: EncryptedStore, maxHeads?: number): Promise<boolean> {
     const records = await store.readBytes(this.#part);
-    if (records.size === 0) return true;
-    const headBytes = records.get(HEAD);
-    const head: BlockManifest | undefined = headBytes && JSON.parse(new TextDecoder().decode(headBytes));
-    const blocks = head?.blocks.map((name) => records.get(name));
-    if (!head || !blocks?.every((block) => block !== undefined)) return false;
-    // Blocks of an earlier release are read, and all written anew with the next save.
-    this.#head = head.blockEvents === BLOCK_EVENTS ? head : { ...head, count: 0 };
-    const tables = await this.tables.read(records.get(TABLES), head.blocks);
-    this.#seenCount = head.count;
-    this.#loaded = [head.client, blocks, tables];
-    // A process that was killed in the middle of a write has left blocks behind.
-    this.#hasRemoved = records.size > blocks.length + (tables ? 2 : 1);
-    return true;
+    const heads = [...records.keys()].filter((name) => name.startsWith(HEAD));
+    for (const headName of heads.reverse().slice(0, maxHeads)) {
+      const headBytes = records.get(headName);
+      const head: BlockManifest | undefined = headBytes && JSON.parse(new TextDecoder().decode(headBytes));
+      const blocks = head?.blocks.map((name) => records.get(name));
+      if (!head || !blocks?.every((block) => block !== undefined)) continue;
+      const tables = await this.tables.read(records.get(TABLES), head.blocks);
+      this.#loaded = [head.client, blocks, tables];
+      [this.#headName, this.#listed] = [headName, new Set(records.keys())];
+      [this.#seenCount, this.#hasRemoved] = [head.count, false];
+      // Blocks of an earlier release are read, and all written anew with the next save.
+      if (head.blockEvents !== BLOCK_EVENTS) head.count = 0;
+      // That save also removes what other writes have left behind, even if there is no new event.
+      if (records.size > blocks.length + (tables ? 2 : 1)) head.client = "";
+      this.#head = head;
+      return true;
+    }
+    return records.size === 0;
   }
 
   async #remove(store: EncryptedStore): Promise<void> {
@@ -143,19 +167,29 @@ export class EventCache {
     await this.#storage.removeRows(store);
   }
 
+  /** Writes the records that have content, in order, and then removes those that were found and are unused. */
+  async #write(store: EncryptedStore, records: CacheRecords, found: string[], hasRemoved: boolean): Promise<void> {
+    const unused = found.filter((name) => !records.has(name));
+    // A new block may belong to a head that another process is about to write.
+    const removed = unused.filter((name) => hasRemoved || name.startsWith(HEAD) || this.#listed.has(name));
+    const written = [...records].filter(([, content]) => content !== undefined);
+    await store.update(this.#part, [...written, ...removed.map((name): [string, undefined] => [name, undefined])]);
+    this.#listed = new Set([...found, ...records.keys()]);
+  }
+
   /** Takes the changed blocks from the engine, and returns the task that writes them. */
   #prepare(): ((store: EncryptedStore) => Promise<void>) | undefined {
     const [source, known] = [this.source, this.#head];
     const kept = source?.kept();
     if (!source || !kept) return undefined;
-    const { head: client, count, unchanged } = kept;
+    const { head: client, count, unchanged, rank } = kept;
     if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
-    const hasRemoved = this.#hasRemoved;
+    const [hasRemoved, replacesAll] = [this.#hasRemoved, this.#replacesAll || kept.replacesAll === true];
     if (hasRemoved) this.tables.forget();
     // A tab without a connection may have events that another one has removed for good. But one that has just got
     // events must store them, even if the connection has ended since: they may stand for a command that is settled.
     if (!hasRemoved && source.state?.status !== "live" && count <= this.#seenCount) return undefined;
-    [this.#hasRemoved, this.#seenCount] = [false, count];
+    [this.#hasRemoved, this.#replacesAll, this.#seenCount] = [false, false, count];
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     // The tables end before the last block, which the next visit can then write anew without having the past.
     const covered = Math.max(Math.ceil(count / BLOCK_EVENTS) - 1, 0);
@@ -172,7 +206,7 @@ export class EventCache {
     return async (store) => {
       try {
         if (hasRemoved) await this.#storage.removeRows(store);
-        const records = new Map<string, string | Bytes | undefined>(blocks.map((name) => [name, undefined]));
+        const records: CacheRecords = new Map(blocks.map((name) => [name, undefined]));
         for (const { block, name } of changed) {
           if (name === undefined) throw new Error("the engine cannot read its events");
           records.set(await name, block);
@@ -180,9 +214,18 @@ export class EventCache {
         const head = { client, count, blocks: [...records.keys()], blockEvents: BLOCK_EVENTS };
         if (tables) records.set(TABLES, await tablesRecord(tables, head.blocks.slice(0, covered)));
         else if (this.tables.covered > 0) records.set(TABLES, undefined);
-        const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
-        if (missing === undefined) {
-          this.#head = head;
+        const headName = rank ? `${HEAD}-${rank}` : HEAD;
+        const found = await store.names(this.#part);
+        const isBehind = !replacesAll && found.some((name) => name !== this.#headName && outranks(name, headName));
+        const missing = [...records.keys()].find((name) => !records.get(name) && !found.includes(name));
+        if (isBehind) {
+          // The higher head presumably has the same whole blocks, so the next save need not make them again.
+          this.#head = { ...head, client: "" };
+        } else if (missing === undefined) {
+          await this.#write(store, records.set(headName, JSON.stringify(head)), found, hasRemoved);
+          [this.#head, this.#headName] = [head, headName];
+        }
+        if (isBehind || missing === undefined) {
           if (tables) this.tables.covered = covered;
           this.#storage.recover(EVENTS);
           return;
@@ -191,11 +234,12 @@ export class EventCache {
         this.tables.forget();
         if (missing !== TABLES) known.count = blocks.indexOf(missing) * BLOCK_EVENTS;
         known.client = "";
-        this.#hasRemoved = hasRemoved;
+        [this.#hasRemoved, this.#replacesAll] = [hasRemoved, replacesAll];
         await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
       } catch (error) {
         this.#isGivenUp ||= isFull(error as Error);
         this.#hasRemoved ||= hasRemoved;
+        this.#replacesAll ||= replacesAll;
         // An earlier copy is still good to start from, unless it has something that must go.
         if (hasRemoved) await this.#remove(store);
         throw error;

@@ -14,6 +14,9 @@ import {
   type RecordStore,
 } from "./record-store.js";
 
+/** The age from which a draft counts as left behind by a killed process. */
+const ABANDONED_MS = 60_000;
+
 interface Handle {
   writeFile(content: Bytes | string): Promise<void>;
   sync(): Promise<void>;
@@ -29,6 +32,7 @@ interface Files {
   rename(from: string, to: string): Promise<void>;
   link(from: string, to: string): Promise<void>;
   rm(path: string, options: object): Promise<void>;
+  stat(path: string): Promise<{ mtimeMs: number }>;
 }
 
 function files(): Files {
@@ -55,11 +59,14 @@ export function deleteFolder(path: string): Promise<void> {
 }
 
 export async function openFolder(path: string, end: (error: Error) => void): Promise<RecordStore> {
-  const { mkdir, open, readdir, readFile, rename, link, rm } = files();
+  const { mkdir, open, readdir, readFile, rename, link, rm, stat } = files();
   const at = (name: string) => `${path}/${name}`;
   const list = async (prefix: string) => (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   const remove = (name: string) => rm(at(name), { force: true });
   const draftOf = (name: string) => `${name}~${crypto.randomUUID()}`;
+  const removeIfAbandoned = async (draft: string) => {
+    if ((await stat(at(draft))).mtimeMs < Date.now() - ABANDONED_MS) await remove(draft);
+  };
   const writeDraft = async (draft: string, content: Bytes | string) => {
     const file = await open(at(draft), "wx", 0o600);
     // While it is open here, no other process could replace it on Windows.
@@ -139,6 +146,8 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
     key: await crypto.subtle.importKey("raw", secret, CIPHER, false, KEY_USAGES),
     async read(prefix) {
       const found = await mapConcurrently(await names(prefix), async (name): Promise<[string, Bytes][]> => {
+        // A draft that cannot be removed is no reason to fail a read.
+        if (name.includes("~")) await removeIfAbandoned(name).catch(() => undefined);
         const bytes = !name.includes("~") && (await readFile(at(name)).catch(ignoreCode("ENOENT")));
         return bytes ? [[name, bytes]] : [];
       });
@@ -161,15 +170,9 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
       if (missing.length > 0) return missing;
       // If another process removes a temporary file, only the write of that file fails.
-      const putAll = (records: [string, Bytes | undefined][]) =>
-        mapConcurrently(records, async ([name, bytes]) => {
-          if (bytes) await put(name, bytes).catch(found.has(name) ? ignoreCode("ENOENT") : undefined);
-        });
-      const others = [...wanted];
-      const last = others.splice(-1);
-      await putAll(others);
-      // The last record may be a manifest that lists the others, so it is written after them.
-      await putAll(last);
+      await mapConcurrently([...wanted], async ([name, bytes]) => {
+        if (bytes) await put(name, bytes).catch(found.has(name) ? ignoreCode("ENOENT") : undefined);
+      });
       for (const name of found) if (!wanted.has(name)) await remove(name);
       await syncFolder();
       return [];

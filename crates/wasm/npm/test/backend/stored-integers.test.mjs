@@ -18,7 +18,7 @@ const EXACT = ',"integers":"exact"';
 /** Returns the head of the stored events, and a function that stores it again. */
 async function storedHead({ user, folder }) {
   const store = join(folder, createHash("sha256").update(user).digest("hex").slice(0, 32));
-  const name = readdirSync(store).find((file) => file.endsWith(".head"));
+  const name = readdirSync(store).findLast((file) => /\.head[^~]*$/.test(file));
   const key = await crypto.subtle.importKey("raw", readFileSync(join(store, "key")), "AES-GCM", false, [
     "encrypt",
     "decrypt",

@@ -114,7 +114,7 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
     (await again()).close();
     const store = await EncryptedStore.open({ user: "ann", folder });
     const part = `events.${await nameOf(new URL(shop.url).href)}`;
-    const { client, count } = JSON.parse((await store.read(part, "head")).get("head"));
+    const { client, count } = JSON.parse([...(await store.read(part, "head")).values()][0]);
     const lines = (await shop.ask("/events")).split("\n", count).map((json, at) => `${at + 1} ${json}\n`);
     const records = new Map();
     while (lines.length > 0) {
@@ -131,7 +131,7 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
 
     assert.ok(received.get(shop.url) < 50_000, `${received.get(shop.url)} bytes`);
     const unchanged = (await files("events")).filter((file) => converted.includes(file));
-    assert.deepEqual([converted.length, unchanged.length], [5, 4]);
+    assert.deepEqual([converted.length, unchanged.length], [5, 3]);
     const expected = await streams(second);
     await shop.kill();
     assert.deepEqual(await streams(await again()), expected);
@@ -281,6 +281,23 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
     await shop.kill();
 
     assert.deepEqual([await streams(await visit()), expected.length], [expected, 602]);
+  });
+
+  test("a write of earlier events that arrives late replaces no later ones", async (context) => {
+    const shop = await Shop.open(context);
+    const { visit, files } = device(context, shop);
+    const db = await visit();
+    await db.send(...order("new-1"));
+    const earlier = (await files("events")).map((file) => [file, readFileSync(file)]);
+    await db.send(...order("new-2"));
+    db.close();
+    await shop.kill();
+    for (const [file, bytes] of earlier) writeFileSync(file, bytes);
+
+    assert.deepEqual(await streams(await visit()), ["new-1", "new-2", "north-0"]);
+    await shop.start();
+    await live(await visit());
+    await until(async () => (await files("events")).length === 2);
   });
 
   test("an aborted command leaves the storage", async (context) => {

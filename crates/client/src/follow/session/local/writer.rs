@@ -254,6 +254,8 @@ impl LogWriter {
                     head,
                     count: state.engine.head().get(),
                     unchanged,
+                    rank: None,
+                    replaces_all: false,
                     block: &block,
                 });
                 Some(())
