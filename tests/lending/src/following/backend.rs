@@ -110,13 +110,17 @@ fn a_stored_command_waits_for_the_next_follower_of_the_same_name() {
 #[test]
 fn a_late_response_in_one_follower_leaves_the_later_events_of_another_stored() {
     /// Holds each response until it gets a permit, and counts the pages that it has read.
-    struct Slow(BoxOffice, Arc<Semaphore>, watch::Sender<usize>);
+    struct Slow {
+        office: BoxOffice,
+        permits: Arc<Semaphore>,
+        pages: watch::Sender<usize>,
+    }
 
     impl Backend for Slow {
         async fn pull(&self, after: Option<&str>) -> Result<EventPage, BackendError> {
-            let page = self.0.pull(after).await;
-            self.2.send_modify(|pages| *pages += 1);
-            self.1.acquire().await?.forget();
+            let page = self.office.pull(after).await;
+            self.pages.send_modify(|pages| *pages += 1);
+            self.permits.acquire().await?.forget();
             page
         }
     }
@@ -126,8 +130,10 @@ fn a_late_response_in_one_follower_leaves_the_later_events_of_another_stored() {
     let open =
         |follow: Follow| follow.domain(seats::domain()).keep_in(folder.path()).start().unwrap();
     let open_slow = || {
-        let (permits, pages) = (Arc::new(Semaphore::new(0)), watch::Sender::new(0));
-        let backend = Slow(office.clone(), Arc::clone(&permits), pages.clone());
+        let permits = Arc::new(Semaphore::new(0));
+        let pages = watch::Sender::new(0);
+        let backend =
+            Slow { office: office.clone(), permits: Arc::clone(&permits), pages: pages.clone() };
         let follower = open(Everview::follow_backend("seats", backend));
         wait(pages.subscribe().wait_for(|pages| 0 < *pages)).unwrap();
         (follower, permits)
@@ -135,7 +141,7 @@ fn a_late_response_in_one_follower_leaves_the_later_events_of_another_stored() {
     let offline_guests = || guests(&seats_of(&open_slow().0).get()).len();
     office.0.send_modify(|bookings| bookings.log.push(book("A1", "bob").key("k")));
     let (lagging, permits) = open_slow();
-    // Dates have milliseconds.
+    // The next catch-up must begin in a later millisecond to get a higher rank.
     std::thread::sleep(Duration::from_millis(2));
     let ann = open(Everview::follow_backend("seats", office.clone()));
     wait(ann.dispatch(book("A2", "ann"))).unwrap();

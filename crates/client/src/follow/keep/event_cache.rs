@@ -2,7 +2,7 @@
 //!
 //! Tabs at different cursors need no lock. The name of a head has the rank of its events, and a visit starts from the
 //! highest. A tab writes the blocks that are missing and its own head, unless there is a higher one, and removes only
-//! records that it has listed before. So one that lags never replaces later events, whenever its write arrives.
+//! records that it has listed before. So a write that arrives late leaves the higher head in place.
 
 use std::io;
 use std::ops::Range;
@@ -30,7 +30,7 @@ pub(in crate::follow) struct EventCache {
     listed: Vec<String>,
     /// True if the store may have events that the source no longer has.
     has_removed: bool,
-    /// True if these must go even from a head with a higher rank.
+    /// True if removed events must go even from a head with a higher rank.
     replaces_all: bool,
 }
 

@@ -162,7 +162,7 @@ export class EncryptedStore {
    * Makes these the only texts of a part. Those that are undefined stay as they are. If some of them are missing,
    * their names are returned, and the others may be written or not.
    */
-  async replace(part: string, texts: Map<string, string | Bytes | undefined>): Promise<string[]> {
+  async replace(part: string, texts: Map<string, string | undefined>): Promise<string[]> {
     const sealed = new Map<string, Bytes | undefined>(
       await mapConcurrently([...texts], async ([name, text]) => {
         const whole = `${part}.${name}`;

@@ -2,7 +2,7 @@
 //
 // Tabs at different cursors need no lock. The name of a head has the rank of its events, and a visit starts from the
 // highest. A tab writes the blocks that are missing and its own head, unless there is a higher one, and removes only
-// records that it has listed before. So one that lags never replaces later events, whenever its write arrives.
+// records that it has listed before. So a write that arrives late leaves the higher head in place.
 
 import { type EncryptedStore, EVENTS, nameOf } from "./encrypted-store.js";
 import { type Bytes, isFull } from "./record-store.js";
@@ -19,13 +19,20 @@ const HEAD = "head";
 
 const DAMAGED = "the kept events were damaged, so they are loaded from the server again";
 
+/** The follower's `KeptEvents`. The cache of a local log needs no rank, since it is only a shortcut. */
+interface SourceState {
+  head: string;
+  count: number;
+  /** After a removal, the number of events before it. */
+  unchanged?: number | undefined;
+  rank?: string;
+  replacesAll?: boolean;
+}
+
 /** The source of the events: a `Connection`, or a local log. */
 export interface EventProvider {
   readonly state?: { status: string; rewinds: number } | undefined;
-  /** Returns the follower's `KeptEvents`. The cache of a local log needs no rank, since it is only a shortcut. */
-  kept():
-    | { head: string; count: number; unchanged?: number | undefined; rank?: string; replacesAll?: boolean }
-    | undefined;
+  kept(): SourceState | undefined;
   keptBlock(from: number, to: number): Bytes | undefined;
   keptTables(count: number): Bytes | undefined;
 }
@@ -58,6 +65,7 @@ export class EventCache {
   #loaded: StoredLog | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
   #head: BlockManifest = { client: "", count: 0, blocks: [] };
+  /** The name of the last head that was read or written. The engine has its events, whatever its rank. */
   #headName = "";
   /** The names of the records that were last listed or written. */
   #listed = new Set<string>();
@@ -65,7 +73,7 @@ export class EventCache {
   #seenCount = 0;
   /** True if the storage may have something that the engine no longer has. */
   #hasRemoved = true;
-  /** True if that must go even from a head with a higher rank. */
+  /** True if removed events must go even from a head with a higher rank. */
   #replacesAll = false;
   /** True once the storage is another user's, or has had no room: trying again would take it from the commands. */
   #isGivenUp = false;
@@ -150,11 +158,13 @@ export class EventCache {
       if (!head || !blocks?.every((block) => block !== undefined)) continue;
       const tables = await this.tables.read(records.get(TABLES), head.blocks);
       this.#loaded = [head.client, blocks, tables];
-      [this.#headName, this.#listed] = [headName, new Set(records.keys())];
-      [this.#seenCount, this.#hasRemoved] = [head.count, false];
+      this.#headName = headName;
+      this.#listed = new Set(records.keys());
+      this.#seenCount = head.count;
+      this.#hasRemoved = false;
       // Blocks of an earlier release are read, and all written anew with the next save.
       if (head.blockEvents !== BLOCK_EVENTS) head.count = 0;
-      // That save also removes what other writes have left behind, even if there is no new event.
+      // Records that other writes have left behind are removed by the next save, even without a new event.
       if (records.size > blocks.length + (tables ? 2 : 1)) head.client = "";
       this.#head = head;
       return true;
@@ -184,12 +194,14 @@ export class EventCache {
     if (!source || !kept) return undefined;
     const { head: client, count, unchanged, rank } = kept;
     if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
-    const [hasRemoved, replacesAll] = [this.#hasRemoved, this.#replacesAll || kept.replacesAll === true];
+    const hasRemoved = this.#hasRemoved;
+    const replacesAll = this.#replacesAll || kept.replacesAll === true;
     if (hasRemoved) this.tables.forget();
     // A tab without a connection may have events that another one has removed for good. But one that has just got
     // events must store them, even if the connection has ended since: they may stand for a command that is settled.
     if (!hasRemoved && source.state?.status !== "live" && count <= this.#seenCount) return undefined;
-    [this.#hasRemoved, this.#replacesAll, this.#seenCount] = [false, false, count];
+    this.#hasRemoved = this.#replacesAll = false;
+    this.#seenCount = count;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
     // The tables end before the last block, which the next visit can then write anew without having the past.
     const covered = Math.max(Math.ceil(count / BLOCK_EVENTS) - 1, 0);
@@ -223,19 +235,19 @@ export class EventCache {
           this.#head = { ...head, client: "" };
         } else if (missing === undefined) {
           await this.#write(store, records.set(headName, JSON.stringify(head)), found, hasRemoved);
-          [this.#head, this.#headName] = [head, headName];
+          this.#head = head;
+          this.#headName = headName;
+        } else {
+          // Another tab has written other blocks, or has removed the tables.
+          this.tables.forget();
+          if (missing !== TABLES) known.count = blocks.indexOf(missing) * BLOCK_EVENTS;
+          known.client = "";
+          this.#hasRemoved = hasRemoved;
+          this.#replacesAll = replacesAll;
+          return await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
         }
-        if (isBehind || missing === undefined) {
-          if (tables) this.tables.covered = covered;
-          this.#storage.recover(EVENTS);
-          return;
-        }
-        // Another tab has written other blocks, or has removed the tables.
-        this.tables.forget();
-        if (missing !== TABLES) known.count = blocks.indexOf(missing) * BLOCK_EVENTS;
-        known.client = "";
-        [this.#hasRemoved, this.#replacesAll] = [hasRemoved, replacesAll];
-        await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
+        if (tables) this.tables.covered = covered;
+        this.#storage.recover(EVENTS);
       } catch (error) {
         this.#isGivenUp ||= isFull(error as Error);
         this.#hasRemoved ||= hasRemoved;

@@ -146,9 +146,12 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
     key: await crypto.subtle.importKey("raw", secret, CIPHER, false, KEY_USAGES),
     async read(prefix) {
       const found = await mapConcurrently(await names(prefix), async (name): Promise<[string, Bytes][]> => {
-        // A draft that cannot be removed is no reason to fail a read.
-        if (name.includes("~")) await removeIfAbandoned(name).catch(() => undefined);
-        const bytes = !name.includes("~") && (await readFile(at(name)).catch(ignoreCode("ENOENT")));
+        if (name.includes("~")) {
+          // The records must stay readable in a folder that refuses changes. The next write reports that.
+          await removeIfAbandoned(name).catch(() => undefined);
+          return [];
+        }
+        const bytes = await readFile(at(name)).catch(ignoreCode("ENOENT"));
         return bytes ? [[name, bytes]] : [];
       });
       return found.flat();
