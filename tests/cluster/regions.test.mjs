@@ -5,6 +5,7 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 
 import { listen } from "../../crates/wasm/npm/test/network.mjs";
 import { everview } from "./cluster.mjs";
@@ -15,12 +16,11 @@ import { Regions } from "./regions.mjs";
 import { Dice } from "./together/dice.mjs";
 
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
+const { RELEASED_EVERVIEW, RELEASED_PACKAGE } = process.env;
 const manual = readFileSync(join(import.meta.dirname, "../../docs/operate/regions.md"), "utf8");
 const SEATS = manual.match(/```js\n(.*?)```/s)[1];
 
-/** Follows a node with the package of the last release if there is one, which knows nothing of duplicates. */
-async function follower(context, node) {
-  const folder = process.env.RELEASED_PACKAGE ?? process.env.PACKAGE;
+async function follower(context, node, folder = process.env.PACKAGE) {
   const { connect, init } = await import(pathToFileURL(join(folder, "everview.js")).href);
   await init();
   const live = await connect(node.url);
@@ -98,6 +98,7 @@ for (const seed of IS_FULL ? [1, 2, 3, 4] : [1]) {
     const regions = await started(context, 0, { hasClocks: IS_FULL });
     const { nodes, links } = regions;
     const followers = await Promise.all(nodes.map((node) => follower(context, node)));
+    const released = RELEASED_PACKAGE && (await follower(context, nodes[seed % 2], RELEASED_PACKAGE));
     const model = new RegionsModel();
     for (const [round, fault] of dice.shuffled(["none", "kill", "one way", "rebuild", "skew", "one way"]).entries()) {
       const at = dice.below(2);
@@ -126,6 +127,10 @@ for (const seed of IS_FULL ? [1, 2, 3, 4] : [1]) {
       await converged(regions, followers);
       for (const index of [0, 1]) model.fetched(index);
       for (const node of nodes) await assertAsModel(node, model);
+      // Its digest differs, since its `"*"` also takes the events that Everview writes.
+      for (const [view, rows] of released ? Object.entries(model.rows) : []) {
+        await until(`the last release has ${view}`, () => isDeepStrictEqual(new Map(released.rows(view).rows), rows));
+      }
     }
     assert.ok(model.conflicts.length > 20 && model.superseded.length > 0, "the writes have conflicts of each kind");
   });
@@ -553,11 +558,25 @@ test("a region tells when an event has changed on its way, so that its rows diff
   assert.deepEqual([await metric(two, "regions_differ"), (await two.ask("/readyz")).status], [1, 200]);
 });
 
-const skip = !process.env.RELEASED_EVERVIEW && "RELEASED_EVERVIEW is not set";
+const balancesOf = (nodes) => Promise.all(nodes.map(async (node) => (await rowsOf(node, "accounts"))[0].cents));
 
-test("an upgrade brings the commands that the last release dropped, and keeps open jobs' ids", {
-  skip,
-}, async (context) => {
+test("both commands count if an earlier release has given them the same id", async (context) => {
+  const regions = await started(context, 0, { isApart: true });
+  const [one, two] = regions.nodes;
+  await post(one, "Deposited", "account-1", "stream/account-1/1", { cents: 10 });
+  await post(two, "Deposited", "account-1", "stream/account-1/1", { cents: 20 });
+
+  regions.unplug(false);
+
+  await converged(regions);
+  assert.deepEqual(await balancesOf(regions.nodes), [30, 30]);
+  await regions.rebuild(1).then(() => converged(regions));
+  assert.deepEqual([await balancesOf(regions.nodes), (await conflictsOf(two)).total], [[30, 30], 1]);
+});
+
+const skip = !RELEASED_EVERVIEW && "RELEASED_EVERVIEW is not set";
+
+test("an upgrade keeps the commands of both regions, their conflict and open jobs' ids", { skip }, async (context) => {
   const ids = new Set();
   let isUp = false;
   const [receiver, close] = await listen((asked, answer) => {
@@ -568,16 +587,14 @@ test("an upgrade brings the commands that the last release dropped, and keeps op
   const app = BANK.replace("deciders:", `reactions: { mail: { view: "seats", post: "${receiver}" } }, deciders:`);
   const regions = new Regions();
   context.after(() => regions.end());
-  for (const cluster of regions.both) cluster.program = process.env.RELEASED_EVERVIEW;
+  for (const cluster of regions.both) cluster.program = RELEASED_EVERVIEW;
   const options = ["--allow-webhook", receiver.slice(7), "--reactions-in", 1];
   const [one, two] = (await regions.start(0, { app, options, isApart: true })).nodes;
-  const balances = () => Promise.all([one, two].map(async (node) => (await rowsOf(node, "accounts"))[0].cents));
   await command(one, "Deposit", "account-1", { cents: 10 });
   await command(two, "Deposit", "account-1", { cents: 20 });
   await command(two, "Book", "booking-1", { seat: 1 });
   regions.unplug(false);
   await until("the webhook has failed", () => ids.size > 0);
-  assert.deepEqual(await balances(), [10, 20]);
 
   for (const node of [one, two]) {
     await node.kill("SIGTERM");
@@ -589,5 +606,5 @@ test("an upgrade brings the commands that the last release dropped, and keeps op
   await until("the job is done", async () => (await one.ask("/reactions")).reactions[0].done === 1);
   await converged(regions);
   await regions.rebuild(1).then(() => converged(regions));
-  assert.deepEqual([await balances(), ids.size, (await conflictsOf(two)).total], [[30, 30], 1, 1]);
+  assert.deepEqual([await balancesOf(regions.nodes), ids.size, (await conflictsOf(two)).total], [[30, 30], 1, 1]);
 });
