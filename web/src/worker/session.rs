@@ -55,6 +55,10 @@ use simulated::RegionsPage;
 /// The events in one step of building the past. With tables and sums, they take a few milliseconds.
 const PAST_STEP_EVENTS: usize = 8_192;
 
+/// The events that are folded into new views between two checks of the clock. A view may be slow, and
+/// neither its progress nor the next request must wait for it.
+const FOLD_STEP_EVENTS: usize = 256;
+
 /// The maximum number of refused records that are sent to the page.
 const MAX_REFUSED: usize = 500;
 
@@ -270,7 +274,7 @@ impl Session {
     pub(super) fn work(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
         self.apply_workspace();
         while self.is_building() && !is_due() {
-            self.build();
+            self.build(FOLD_STEP_EVENTS);
         }
         let is_simulating = self.follow_link(is_due);
         let log = self.fork_set.engine().log();

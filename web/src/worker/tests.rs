@@ -243,7 +243,7 @@ fn views_answer_until_others_are_built_and_can_be_had_back() {
     let columns = |session: &mut Session| page(session, "orders", None, "").columns.len();
     let before = columns(&mut session);
     session.handle(1, Request::Define { text: COUNTS.into() });
-    assert_eq!(told(&mut session), (Some(BuildingState { done: 5_000, total: 12_000 }), false));
+    assert_eq!(told(&mut session), (Some(BuildingState { done: 256, total: 12_000 }), false));
     assert_eq!(columns(&mut session), before);
     let text = Reply::Definitions(COUNTS.into());
     assert_eq!(reply(&mut session, Request::Definitions), text);

@@ -9,7 +9,7 @@ use everview_protocol::session::{
 };
 use everview_sync::definitions::{self, sources};
 
-use super::Session;
+use super::{FOLD_STEP_EVENTS, Session};
 use crate::model::view_edit::{applied, located};
 use crate::worker::chart::chart;
 use crate::worker::grid::Grid;
@@ -17,10 +17,6 @@ use crate::worker::rows::summaries;
 
 /// The number of rows in a preview.
 const ROWS: u32 = 100;
-
-/// The events that are folded between two checks of the clock. The next edit must not wait for a slow
-/// view.
-const STEP: usize = 256;
 
 /// The reason why a view has no preview although it is valid.
 const READS_CODE: &str = "it reads a view from the application’s code, which is left out here";
@@ -93,7 +89,7 @@ impl Session {
             if is_due() {
                 return true;
             }
-            preview.engine.build_step(STEP);
+            preview.engine.build_step(FOLD_STEP_EVENTS);
         }
         if let Some(PreviewRequest { id, sort }) = preview.waiting.take() {
             let rows = preview.rows(self.fork_set.engine(), sort);

@@ -4,10 +4,10 @@ use everview_protocol::release::Mistake;
 use everview_protocol::session::Reply;
 use everview_sync::definitions;
 
-use super::Session;
+use super::{FOLD_STEP_EVENTS, Session};
 
-/// The number of events that are folded into new views between two checks of the clock.
-const BUILT: usize = 5_000;
+/// A log with at most so many events is folded into new views at once, and shows no progress.
+const SHORT_LOG_EVENTS: usize = 5_000;
 
 impl Session {
     /// Returns the text of the definitions: of those that are being built, if there are any.
@@ -30,8 +30,8 @@ impl Session {
     fn begin_build(&mut self, text: String) -> Reply {
         self.end_build(Reply::Done);
         self.building = Some(text);
-        // A short log is folded at once.
-        self.build();
+        let is_short = self.fork_set.root().head().get() <= SHORT_LOG_EVENTS as u64;
+        self.build(if is_short { SHORT_LOG_EVENTS } else { FOLD_STEP_EVENTS });
         self.outcome()
     }
 
@@ -78,9 +78,9 @@ impl Session {
 
     /// Folds events into the views that are being built. Once all are folded, these replace the
     /// current views, unless one has outgrown its budget.
-    pub(super) fn build(&mut self) {
+    pub(super) fn build(&mut self, events: usize) {
         let engine = self.fork_set.root_mut();
-        engine.build_step(BUILT);
+        engine.build_step(events);
         if engine.building().is_some() {
             return;
         }

@@ -8,11 +8,10 @@ use everview_protocol::release::{
 use everview_protocol::session::{DraftRequest, Reply};
 use everview_sync::definitions;
 
-use super::Session;
+use super::{FOLD_STEP_EVENTS, Session};
 
-/// The events that are folded between two checks of the clock, and the rows that are compared. A
-/// draft may be slow, and the next edit must not wait for it.
-const STEP: (usize, usize) = (256, 5_000);
+/// The rows that are compared between two checks of the clock.
+const COMPARISON_STEP_ROWS: usize = 5_000;
 
 /// A dry run that is under way.
 pub(super) struct DraftReplay {
@@ -130,13 +129,13 @@ impl DraftReplay {
             return Some(Reply::DryRun(Err(Mistake::of_defining(text, error, None))));
         }
         if before.building().is_some() || after.building().is_some() {
-            before.build_step(STEP.0);
-            after.build_step(STEP.0);
+            before.build_step(FOLD_STEP_EVENTS);
+            after.build_step(FOLD_STEP_EVENTS);
             return None;
         }
         let mut comparison =
             self.comparison.take().unwrap_or_else(|| Comparison::new(before, after));
-        if !comparison.step(before, after, STEP.1) {
+        if !comparison.step(before, after, COMPARISON_STEP_ROWS) {
             self.comparison = Some(comparison);
             return None;
         }
