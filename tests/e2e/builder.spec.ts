@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 import { cells, editor, editorText, go, goToView, open, source, visit, where } from "./dashboard.js";
+import { paste, tap } from "./firefox.js";
 import { host } from "./host.mjs";
 import { test } from "./profiles.js";
 
@@ -47,17 +48,17 @@ test.describe("with a file", () => {
     await open(page, "orders.ndjson");
     await expect(page.getByText("Saved in this browser")).toBeVisible();
     await showDefinitions(page);
-    await editor(page).fill(DEFINITIONS);
+    await paste(editor(page), DEFINITIONS);
     await page.keyboard.press("Control+Enter");
     await expect(page.locator(".definitions-result")).toContainText("applied to every event");
   });
 
   test("Keep takes the text that was just typed", { tag: ["@quick", "@firefox"] }, async ({ page }) => {
     await newView(page);
-    await text(page).fill("SELECT nothing FROM items");
+    await paste(text(page), "SELECT nothing FROM items");
     await expect(keep(page)).toBeDisabled();
-    await text(page).fill(LARGEST);
-    await keep(page).tap();
+    await paste(text(page), LARGEST);
+    await tap(keep(page));
     await expect.poll(() => cells(page)).toEqual([["10"]]);
     await showDefinitions(page);
     expect(await editorText(page)).toBe(`${DEFINITIONS}\n[views.my_view]\nsql = "${LARGEST}"\n`);
@@ -66,18 +67,18 @@ test.describe("with a file", () => {
   test("a preview is no view, and its text lasts until it is cancelled", { tag: "@firefox" }, async ({ page }) => {
     await newView(page);
     await name(page).fill("Largest");
-    await text(page).fill(LARGEST);
+    await paste(text(page), LARGEST);
     await expect(previewed(page)).toHaveText(["10"]);
     await page.reload();
     await expect(previewed(page)).toHaveText(["10"]);
     await expect(name(page)).toHaveValue("Largest");
 
-    await page.getByRole("button", { name: /^every event/ }).tap();
+    await tap(page.getByRole("button", { name: /^every event/ }));
     await expect(text(page)).toContainText("[views.largest]");
-    await page.getByRole("button", { name: "Bring my text back" }).tap();
+    await tap(page.getByRole("button", { name: "Bring my text back" }));
     await expect(text(page)).toHaveText(LARGEST);
 
-    await page.getByRole("button", { name: "Cancel", exact: true }).tap();
+    await tap(page.getByRole("button", { name: "Cancel", exact: true }));
     await expect(page.getByRole("main").getByRole("rowheader")).toHaveText(["items", "total"]);
     await expect(page).toHaveURL(/#\/views/);
     await page.reload();
@@ -88,14 +89,14 @@ test.describe("with a file", () => {
 
   test("mistakes follow the typing, at their place in the text", async ({ page }) => {
     await newView(page);
-    await text(page).fill('[views.mine]\nkey = "subject\non.OrderPaid.add = { n = "1" }');
+    await paste(text(page), '[views.mine]\nkey = "subject\non.OrderPaid.add = { n = "1" }');
     await expect(problem(page)).toHaveText(/^Line 2, column 15: /);
     await expect(name(page)).toHaveValue("mine");
-    await text(page).fill("SELECT n,\n  cents FROM items");
+    await paste(text(page), "SELECT n,\n  cents FROM items");
     await expect(problem(page)).toHaveText(/^Line 2, column 3: no column `cents`/);
     await expect(text(page).locator(".cm-lintRange-error")).toHaveText("cents");
     await expect(text(page).getByText("FROM", { exact: true })).toHaveCSS("font-weight", "600");
-    await text(page).fill(`${LARGEST} WHERE n < 1`);
+    await paste(text(page), `${LARGEST} WHERE n < 1`);
     await page.keyboard.type("0");
     await expect(previewed(page)).toHaveText(["2"]);
     await expect(problem(page)).toHaveCount(0);
@@ -118,7 +119,7 @@ test.describe("with a file", () => {
     expect(await editorText(page)).toBe(ITEMS);
     await name(page).fill("things");
     await expect(problem(page)).toHaveText(/view `total`.*no view `items`/);
-    await text(page).fill(ITEMS.replace("data.quantity", "1"));
+    await paste(text(page), ITEMS.replace("data.quantity", "1"));
     await keep(page).click();
     await expect.poll(async () => (await cells(page)).map(([, n]) => n)).toEqual(["1", "1", "1"]);
     await showDefinitions(page);
@@ -131,7 +132,7 @@ test.describe("with a file", () => {
     await page.locator("#drawer").getByRole("button", { name: "Replay without it" }).click();
     await expect(where(page)).toContainText("What if");
     await newView(page);
-    await text(page).fill(LARGEST);
+    await paste(text(page), LARGEST);
     await expect(previewed(page)).toHaveText(["2"]);
     await keep(page).click();
     await expect(page.getByRole("heading", { level: 1 })).toContainText("My view");

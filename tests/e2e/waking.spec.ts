@@ -23,6 +23,8 @@ const test = base.extend({
     const own = ["--headless", "--password-store=basic", "--remote-debugging-port=0", `--user-data-dir=${profile}`];
     // With slow timers and a low priority, hidden tabs would take minutes to reach their longest patience.
     own.push("--disable-background-timer-throttling", "--disable-renderer-backgrounding");
+    // Chromium does not start as root with its sandbox.
+    if (process.getuid?.() === 0) own.push("--no-sandbox");
     // The headless shell hides no tabs.
     const whole = executablePath?.replace(/-headless-shell$/, "");
     const chromium = new Machine([whole, ...args, ...own, "about:blank"], /ws:\S+\n/);

@@ -18,6 +18,7 @@ import {
   timeBar,
   visit,
 } from "./dashboard.js";
+import { paste, tap } from "./firefox.js";
 import { test } from "./profiles.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
@@ -54,14 +55,11 @@ async function openSales(page: Page): Promise<void> {
 
 /** Adds a declaration to the draft of the definitions. */
 async function draftView(page: Page, declaration: string): Promise<void> {
-  // In a tab behind another, Firefox adds to the editor's text instead of replacing it.
   await page.bringToFront();
   await expect.poll(() => editorText(page)).toContain("[views.");
   const text = `${await editorText(page)}\n${declaration}`;
-  await expect(async () => {
-    await editor(page).fill(text);
-    expect(await editorText(page)).toBe(text);
-  }).toPass();
+  await paste(editor(page), text);
+  expect(await editorText(page)).toBe(text);
 }
 
 async function addView(page: Page, name: string, key = "subject", value = "data.amount"): Promise<void> {
@@ -315,16 +313,16 @@ test.describe("by touch", { tag: "@firefox" }, () => {
     await addView(page, "takings");
     await expectSaved(page);
     const question = page.getByRole("dialog", { name: "Delete this workspace?" });
-    await list(page).getByRole("button", { name: "Delete sales.csv" }).tap();
+    await tap(list(page).getByRole("button", { name: "Delete sales.csv" }));
     await expect(question).toContainText("sales.csv loses 1 mapping, 4 views and the cached events.");
     expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
-    await question.getByRole("button", { name: "Cancel" }).tap();
+    await tap(question.getByRole("button", { name: "Cancel" }));
     await page.reload();
     await expectSums(page, "takings", ["50", "70", "90"]);
 
     await go(page, "Settings");
-    await list(page).getByRole("button", { name: "Delete sales.csv" }).tap();
-    await question.getByRole("button", { name: "Delete" }).tap();
+    await tap(list(page).getByRole("button", { name: "Delete sales.csv" }));
+    await tap(question.getByRole("button", { name: "Delete" }));
     await expect(page.getByText("Deleted from this browser")).toBeVisible();
     await expect(list(page)).toBeHidden();
     await pick(page, "sales.csv", sales(3));
