@@ -144,8 +144,6 @@ pub(super) const FULL: &[Step] = &[
     )
     .needs(&[CHROMIUM, FIREFOX, WEBKIT, XVFB]),
     step("component", "the WebAssembly component, from Python", wasm::component).needs(&[PYTHON]),
-    step("small", "a module without SQL is small", wasm::small),
-    step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run)
         .needs(&[PYTHON, POSTGRES, HAPROXY]),
@@ -163,4 +161,7 @@ pub(super) const FULL: &[Step] = &[
     step("unit", "the systemd unit is valid", deploy::unit).needs(&[deploy::SYSTEMD]),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
     step("install", "the README's command installs the dashboard from git", readme::install),
+    // A run stops at a failure, and a size over its limit must not hide a wrong result.
+    step("small", "a module without SQL is small", wasm::small),
+    step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
 ];
