@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { type BrowserContext, expect, type Page } from "@playwright/test";
+import { type BrowserContext, type CDPSession, expect, type Page } from "@playwright/test";
 
 import { hold, Network } from "../../crates/wasm/npm/test/network.mjs";
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
@@ -125,6 +125,17 @@ test.afterEach(async () => {
   await server.end();
 });
 
+/** The private part of a page that leads to Playwright's session, in the version that `package.json` pins. */
+interface Internals {
+  _connection: { toImpl(page: Page): { delegate: { _mainFrameSession: { _client: CDPSession } } } };
+}
+
+/** Lets a tab be hidden. Playwright keeps it in focus, and no other session can end that. */
+async function endFocusEmulation(page: Page): Promise<void> {
+  const { _client } = (page as Page & Internals)._connection.toImpl(page).delegate._mainFrameSession;
+  await _client.send("Emulation.setFocusEmulationEnabled", { enabled: false });
+}
+
 /** Each prepares the pages, and returns a function that wakes them. */
 const WAKINGS: Record<string, (context: BrowserContext) => Promise<() => Promise<void>>> = {
   // Requests that fail while it is offline are tried again soon in any case, so that lasts only for a moment.
@@ -133,6 +144,7 @@ const WAKINGS: Record<string, (context: BrowserContext) => Promise<() => Promise
     await context.setOffline(false);
   },
   async "their tabs become visible"(context) {
+    for (const { page } of clients) await endFocusEmulation(page);
     await context.newPage();
     for (const { page } of clients) await expect.poll(() => page.evaluate(() => document.hidden)).toBe(true);
     return async () => {
