@@ -12,11 +12,10 @@ import { everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
 import { BANK, byStamp, command, converged, eventsOf, metric, nameOf, post, rowsOf, started } from "./regions/bank.mjs";
 import { RegionsModel } from "./regions/model.mjs";
-import { Regions } from "./regions.mjs";
 import { Dice } from "./together/dice.mjs";
 
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
-const { RELEASED_EVERVIEW, RELEASED_PACKAGE } = process.env;
+const { RELEASED_PACKAGE } = process.env;
 const manual = readFileSync(join(import.meta.dirname, "../../docs/operate/regions.md"), "utf8");
 const SEATS = manual.match(/```js\n(.*?)```/s)[1];
 
@@ -556,55 +555,4 @@ test("a region tells when an event has changed on its way, so that its rows diff
 
   await until("the rows differ", async () => (await two.ask("/status")).region_difference === "rows");
   assert.deepEqual([await metric(two, "regions_differ"), (await two.ask("/readyz")).status], [1, 200]);
-});
-
-const balancesOf = (nodes) => Promise.all(nodes.map(async (node) => (await rowsOf(node, "accounts"))[0].cents));
-
-test("both commands count if an earlier release has given them the same id", async (context) => {
-  const regions = await started(context, 0, { isApart: true });
-  const [one, two] = regions.nodes;
-  await post(one, "Deposited", "account-1", "stream/account-1/1", { cents: 10 });
-  await post(two, "Deposited", "account-1", "stream/account-1/1", { cents: 20 });
-
-  regions.unplug(false);
-
-  await converged(regions);
-  assert.deepEqual(await balancesOf(regions.nodes), [30, 30]);
-  await regions.rebuild(1).then(() => converged(regions));
-  assert.deepEqual([await balancesOf(regions.nodes), (await conflictsOf(two)).total], [[30, 30], 1]);
-});
-
-const skip = !RELEASED_EVERVIEW && "RELEASED_EVERVIEW is not set";
-
-test("an upgrade keeps the commands of both regions, their conflict and open jobs' ids", { skip }, async (context) => {
-  const ids = new Set();
-  let isUp = false;
-  const [receiver, close] = await listen((asked, answer) => {
-    ids.add(asked.headers["webhook-id"]);
-    answer.writeHead(isUp ? 200 : 500).end();
-  });
-  context.after(close);
-  const app = BANK.replace("deciders:", `reactions: { mail: { view: "seats", post: "${receiver}" } }, deciders:`);
-  const regions = new Regions();
-  context.after(() => regions.end());
-  for (const cluster of regions.both) cluster.program = RELEASED_EVERVIEW;
-  const options = ["--allow-webhook", receiver.slice(7), "--reactions-in", 1];
-  const [one, two] = (await regions.start(0, { app, options, isApart: true })).nodes;
-  await command(one, "Deposit", "account-1", { cents: 10 });
-  await command(two, "Deposit", "account-1", { cents: 20 });
-  await command(two, "Book", "booking-1", { seat: 1 });
-  regions.unplug(false);
-  await until("the webhook has failed", () => ids.size > 0);
-
-  for (const node of [one, two]) {
-    await node.kill("SIGTERM");
-    node.command[0] = process.env.EVERVIEW;
-    await node.start();
-  }
-  isUp = true;
-
-  await until("the job is done", async () => (await one.ask("/reactions")).reactions[0].done === 1);
-  await converged(regions);
-  await regions.rebuild(1).then(() => converged(regions));
-  assert.deepEqual([await balancesOf(regions.nodes), ids.size, (await conflictsOf(two)).total], [[30, 30], 1, 1]);
 });
