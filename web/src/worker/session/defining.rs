@@ -6,8 +6,8 @@ use everview_sync::definitions;
 
 use super::{FOLD_STEP_EVENTS, Session};
 
-/// A log with at most so many events is folded into new views at once, and shows no progress.
-const SHORT_LOG_EVENTS: usize = 5_000;
+/// A build that lacks at most so many events is done at once, and shows no progress.
+const SHORT_BUILD_EVENTS: usize = 5_000;
 
 impl Session {
     /// Returns the text of the definitions: of those that are being built, if there are any.
@@ -30,8 +30,9 @@ impl Session {
     fn begin_build(&mut self, text: String) -> Reply {
         self.end_build(Reply::Done);
         self.building = Some(text);
-        let is_short = self.fork_set.root().head().get() <= SHORT_LOG_EVENTS as u64;
-        self.build(if is_short { SHORT_LOG_EVENTS } else { FOLD_STEP_EVENTS });
+        let progress = self.fork_set.root().building();
+        let is_short = progress.is_none_or(|it| it.total <= it.done + SHORT_BUILD_EVENTS as u64);
+        self.build(if is_short { SHORT_BUILD_EVENTS } else { FOLD_STEP_EVENTS });
         self.outcome()
     }
 
