@@ -47,6 +47,8 @@ test("an upgrade keeps the commands of both regions, their conflict and open job
   await command(two, "Book", "booking-1", { seat: 1 });
   regions.unplug(false);
   await until("the webhook has failed", () => ids.size > 0);
+  await converged(regions);
+  assert.deepEqual(await balancesOf(regions.nodes), [30, 30]);
 
   for (const node of [one, two]) {
     await node.kill("SIGTERM");
