@@ -38,8 +38,8 @@ export function command(node, type, stream, data, key) {
 }
 
 /** Posts an event, and returns the response. */
-export function post(node, type, subject, id, data = {}) {
-  const body = { specversion: "1.0", id, source: "/till", type, subject, data };
+export function post(node, type, subject, id, data = {}, time = undefined) {
+  const body = { specversion: "1.0", id, source: "/till", type, subject, time, data };
   return node.ask("/events", { body, headers: { "content-type": "application/cloudevents+json" } });
 }
 

@@ -14,7 +14,7 @@
 //!
 //! A plan may be carried out in part, by a node that then fails. The next one completes it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::NewEvent;
 use everview_core::json::Json;
@@ -35,6 +35,9 @@ pub(super) struct StampedEvent {
     pub(super) event: NewEvent,
     pub(super) json: String,
 }
+
+/// The beginning of the ids of commands without a key.
+const UNKEYED: &str = "stream/";
 
 /// The source and the id of an event.
 type Identity = (String, String);
@@ -60,6 +63,21 @@ impl StampedEvent {
         };
         self.stamp().region == other.stamp().region
             && command(self).is_some_and(|own| Some(own) == command(other))
+    }
+
+    /// Returns true if two events with one id are of different commands without a key.
+    ///
+    /// The first releases gave such events the same id in both regions. The time tells them from an
+    /// event that a writer has sent to both.
+    fn is_other_command_than(&self, other: &Self) -> bool {
+        let has_id_of_command =
+            |it: &Self| it.event.id.starts_with(&format!("{UNKEYED}{}/", it.event.subject));
+        has_id_of_command(self) && has_id_of_command(other) && self.event.time != other.event.time
+    }
+
+    /// Returns true if a region has counted it beside another event with its id.
+    fn is_second_of_its_id(&self) -> bool {
+        self.event.id.starts_with(UNKEYED) && self.original_id().is_some()
     }
 
     /// Returns true if only the times and the senders may differ.
@@ -92,9 +110,14 @@ impl StampedEvent {
         self.with_id(format!("{}~{}", self.event.id, self.stamp()))
     }
 
+    /// Returns the id with which it was accepted, if it has been renamed.
+    fn original_id(&self) -> Option<&str> {
+        self.event.id.strip_suffix(&format!("~{}", self.stamp()))
+    }
+
     /// Returns it under the id with which it was accepted.
     fn original(self) -> Self {
-        match self.event.id.strip_suffix(&format!("~{}", self.stamp())) {
+        match self.original_id() {
             Some(id) => self.with_id(id.into()),
             None => self,
         }
@@ -136,6 +159,9 @@ struct MergePlanner<'a> {
     reader: Option<Box<dyn LogReader>>,
     /// The stamps of the events that the plan adds.
     planned: BTreeMap<Identity, StampId>,
+    /// The fetched events that the peer counts beside another with their id. A region that is rebuilt
+    /// from its log has to count them too.
+    seconds: BTreeSet<StampId>,
     plan: MergePlan,
 }
 
@@ -144,9 +170,15 @@ impl MergePlan {
         log: &mut dyn EventLog,
         fetched: Vec<StampedEvent>,
     ) -> Result<Self, LogError> {
+        let seconds = fetched.iter().filter(|event| event.is_second_of_its_id());
+        let mut planner = MergePlanner {
+            log,
+            reader: None,
+            planned: BTreeMap::new(),
+            seconds: seconds.map(StampedEvent::stamp).collect(),
+            plan: Self::default(),
+        };
         let fetched: Vec<_> = fetched.into_iter().map(StampedEvent::original).collect();
-        let mut planner =
-            MergePlanner { log, reader: None, planned: BTreeMap::new(), plan: Self::default() };
         for events in fetched.chunk_by(StampedEvent::is_sibling_of) {
             planner.merge(events)?;
         }
@@ -182,10 +214,11 @@ impl MergePlanner<'_> {
         if is_taken.is_none_or(|stamp| stamp == first.stamp()) {
             return theirs.iter().try_for_each(|event| self.append(event.clone()));
         }
-        // Earlier releases gave the commands of both regions the same ids if they had no key. And the id of
-        // an erased event stays taken, but that event supersedes nothing.
+        // The id of an erased event stays taken, but that event supersedes nothing.
         let is_erased = own.first().is_some_and(|it| it.event.subject.starts_with(ERASED_STREAM));
-        if is_erased || first.event.id.starts_with("stream/") {
+        let do_both_count = self.seconds.contains(&first.stamp())
+            || own.first().is_some_and(|own| own.is_other_command_than(first));
+        if is_erased || do_both_count {
             return theirs.iter().try_for_each(|event| self.append(event.renamed()));
         }
         // The peer is in the middle of replacing one of its own. Afterwards all is fetched again.
