@@ -62,8 +62,13 @@ const FOLD_STEP_EVENTS: usize = 256;
 /// The maximum number of refused records that are sent to the page.
 const MAX_REFUSED: usize = 500;
 
+/// A function that returns true once a time slice is over.
+pub(super) type TimeSlice = Box<dyn FnMut() -> bool>;
+
 /// The open log, and what the page shows of it.
 pub(super) struct Session {
+    /// Begins the time slice in which a request may build views before it is answered.
+    begin_slice: fn() -> TimeSlice,
     source: Source,
     mode: SessionMode,
     /// The log that a page sends from its start, until it is complete.
@@ -120,8 +125,9 @@ enum UnsavedPart {
 
 impl Session {
     /// Creates a session in which nothing is open.
-    pub(super) fn new() -> Self {
+    pub(super) fn new(begin_slice: fn() -> TimeSlice) -> Self {
         Self {
+            begin_slice,
             source: Source::Simulation { seed: 0 },
             mode: SessionMode::File { was_sorted: false },
             loading_page: None,
@@ -273,9 +279,7 @@ impl Session {
     /// Returns true if there is more to do.
     pub(super) fn work(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
         self.apply_workspace();
-        while self.is_building() && !is_due() {
-            self.build(FOLD_STEP_EVENTS);
-        }
+        self.build(is_due);
         let is_simulating = self.follow_link(is_due);
         let log = self.fork_set.engine().log();
         let searches_here = self.mode.remote().is_none();

@@ -105,7 +105,7 @@ pub(crate) fn start() {
     report_panics();
     let shell = Rc::new(Shell {
         port: port.clone(),
-        session: RefCell::new(Session::new()),
+        session: RefCell::new(Session::new(|| Box::new(end_of_slice()))),
         posted: RefCell::default(),
         sorts_files: RefCell::new(true),
         asks_mapping: Cell::new(false),

@@ -6,9 +6,6 @@ use everview_sync::definitions;
 
 use super::{FOLD_STEP_EVENTS, Session};
 
-/// A build that lacks at most so many events is done at once, and shows no progress.
-const SHORT_BUILD_EVENTS: usize = 5_000;
-
 impl Session {
     /// Returns the text of the definitions: of those that are being built, if there are any.
     pub(super) fn definitions(&self) -> &str {
@@ -30,9 +27,8 @@ impl Session {
     fn begin_build(&mut self, text: String) -> Reply {
         self.end_build(Reply::Done);
         self.building = Some(text);
-        let progress = self.fork_set.root().building();
-        let is_short = progress.is_none_or(|it| it.total <= it.done + SHORT_BUILD_EVENTS as u64);
-        self.build(if is_short { SHORT_BUILD_EVENTS } else { FOLD_STEP_EVENTS });
+        // A build that fits into one time slice shows no progress.
+        self.build(&mut (self.begin_slice)());
         self.outcome()
     }
 
@@ -77,17 +73,25 @@ impl Session {
         self.building.is_some() && self.fork_set.root().failure().is_none()
     }
 
-    /// Folds events into the views that are being built. Once all are folded, these replace the
-    /// current views, unless one has outgrown its budget.
-    pub(super) fn build(&mut self, events: usize) {
+    /// Folds events into the views that are being built, until `is_due` returns true.
+    pub(super) fn build(&mut self, is_due: &mut dyn FnMut() -> bool) {
+        while self.is_building() && !is_due() {
+            self.build_step();
+        }
+    }
+
+    /// Folds some events. Once all are folded, the new views replace the current ones, unless one
+    /// has outgrown its budget.
+    fn build_step(&mut self) {
         let engine = self.fork_set.root_mut();
-        engine.build_step(events);
+        engine.build_step(FOLD_STEP_EVENTS);
         if engine.building().is_some() {
             return;
         }
         let Some(text) = self.building.take() else { return };
-        if self.fork_set.root().build_error().is_none() {
-            self.show_built(text);
+        match self.fork_set.root().build_error().map(ToString::to_string) {
+            None => self.show_built(text),
+            Some(problem) => self.note_failed_build(&text, &problem),
         }
         self.end_build(self.outcome());
     }

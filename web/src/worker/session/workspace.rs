@@ -138,15 +138,20 @@ impl Session {
                 self.take_over_partly();
             }
             self.workspace.applying = Some(text.clone());
-            if let Reply::Invalid(problem) = self.define(text) {
-                problems.push(problem);
-            }
+            self.define(text);
         }
         if !problems.is_empty() {
             let problems = problems.join("; ");
             notices.push(format!("This stays in the workspace, but is not shown: {problems}."));
         }
         self.notify(&notices);
+    }
+
+    /// Reports a build that was given up, unless the person has asked for it and gets a reply.
+    pub(super) fn note_failed_build(&mut self, text: &str, problem: &str) {
+        if self.workspace.applying.take().is_some_and(|applying| applying == text) {
+            self.notify(&[format!("These views are kept, but not shown: {problem}.")]);
+        }
     }
 
     /// Records definitions that were just built, if they are the person's.

@@ -3,7 +3,7 @@
 use everview_core::{Capsule, Edit, NewEvent, Position};
 use everview_protocol::session::{Reply, Request, SharedCapsule, Source, Verdict, WhatIf};
 
-use super::{file, orders, page, reply, simulated};
+use super::{empty, file, orders, page, reply, simulated};
 use crate::worker::capsule::uncapsule;
 use crate::worker::session::Session;
 
@@ -38,7 +38,7 @@ fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
 
     assert_eq!(told.place, format!("#/?seen=30:{}", session.state().digest));
     for opened in [kept, shared] {
-        let mut again = Session::new();
+        let mut again = empty();
         again.open(opened);
         let found = reply(&mut again, Request::Boards);
         assert_eq!(found, Reply::Boards(boards.into()));
@@ -66,7 +66,7 @@ fn a_capsule_is_opened_as_it_was_made() {
     assert_eq!(told.place, place);
     let source = Source::File { name: "capsule of orders.ndjson".into(), url: None };
     assert_eq!(opened.source, source);
-    let mut again = Session::new();
+    let mut again = empty();
     again.open(opened);
     assert_eq!(again.state().forks, forks);
     reply(&mut again, Request::LookAt { fork: Some(1) });
@@ -147,7 +147,7 @@ fn futures_that_do_not_fit_are_left_out() {
     };
     capsule.forks.push((1, plan));
     let (opened, _) = uncapsule(capsule, &events).unwrap();
-    let mut session = Session::new();
+    let mut session = empty();
     session.open(opened);
     assert_eq!((session.state().forks.len(), session.state().head), (0, 30));
 }

@@ -2,7 +2,7 @@
 
 use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::{Digest, Epoch, Position, Timestamp};
-use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
+use everview_protocol::session::{CaughtUp, Condition, ConnectionState, Source};
 use everview_sync::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Target};
 use everview_sync::definitions::ANY_STREAM;
 use everview_sync::wire::{Frame, NodeHeartbeat};

@@ -4,7 +4,7 @@ use everview_protocol::session::{
     DiffPage, DiffQuery, Keeping, Reply, Request, SessionState, WhatIf,
 };
 
-use super::{file, orders, page, reply, simulated};
+use super::{empty, file, orders, page, reply, simulated};
 use crate::worker::saved_session::reopen;
 use crate::worker::session::Session;
 
@@ -122,7 +122,7 @@ fn futures_are_kept_and_follow_other_definitions() {
     };
     let digest = session.state().digest;
     let about = session.take_unsaved().expect("there is a fork more").about;
-    let mut again = Session::new();
+    let mut again = empty();
     again.open(reopen(&about, &events, None).unwrap());
     assert_eq!(again.state().forks, session.state().forks);
     reply(&mut again, Request::LookAt { fork: Some(1) });

@@ -2,7 +2,7 @@
 
 use everview_protocol::session::{Bookmark, Keeping, Reply, Request, Source};
 
-use super::{file, opened, order_event, orders, page, reply, simulated};
+use super::{empty, file, opened, order_event, orders, page, reply, simulated};
 use crate::worker::opening::{FileOpener, OpenedLog, OpeningStep};
 use crate::worker::saved_session::{Description, reopen};
 use crate::worker::session::Session;
@@ -50,7 +50,7 @@ fn cached_events_open_with_the_views_of_their_workspace() {
 
     let opened = reopen(&whole.about, &whole.events.unwrap(), stored).unwrap();
     assert_eq!(opened.source, Source::File { name: "orders.ndjson".into(), url: None });
-    let mut again = Session::new();
+    let mut again = empty();
     again.open(opened);
     assert_eq!(reply(&mut again, Request::Definitions), reply(&mut session, Request::Definitions));
     assert_eq!(page(&mut again, "kinds", None, ""), page(&mut session, "kinds", None, ""));
@@ -62,7 +62,7 @@ fn a_session_of_the_last_release_has_its_views_and_board() {
     let events = include_bytes!("../../../../tests/fixtures/released/26a20ce8/dashboard/events");
     let workspace = Description::from_bytes(about).unwrap().workspace;
     assert_eq!(workspace.as_ref().unwrap().summary(), "4 views, 1 board");
-    let mut session = Session::new();
+    let mut session = empty();
     session.open(reopen(about, events, workspace).unwrap());
     assert_eq!(page(&mut session, "takings", None, "").rows.len(), 3);
     assert!(
@@ -169,7 +169,7 @@ fn the_simulation_has_a_workspace_once_there_is_work_and_no_cached_events() {
 fn a_view_that_cannot_be_defined_stays_in_the_workspace() {
     let text = "[views.lost]\nsql = \"SELECT n FROM gone\"\n\n[views.one]\nkey = \"type\"\non.\"*\".add = { n = \"1\" }\n";
     let mut stored = Some(Workspace::of_file(text.into(), String::new()));
-    let mut session = Session::new();
+    let mut session = empty();
     session.open(newer_file(&orders(4), stored.as_ref()));
     assert!(has_view(&session, "one") && !has_view(&session, "lost"));
     add_view(&mut session, "kinds", "type");
@@ -191,7 +191,7 @@ fn refused_records_and_notices_are_still_there_after_a_reload() {
     let events = whole.events.unwrap();
     let mut about = whole.about;
     for _ in 0..2 {
-        let mut again = Session::new();
+        let mut again = empty();
         again.open(reopen(&about, &events, None).unwrap());
         assert_eq!(report(&mut again), expected);
         // This has the description written again.

@@ -69,7 +69,7 @@ fn link(session: &mut Session, log: &[Deposit]) {
 }
 
 fn linked(log: &[Deposit]) -> Session {
-    let mut session = Session::new();
+    let mut session = empty();
     link(&mut session, log);
     session
 }
@@ -133,7 +133,7 @@ fn a_page_that_starts_again_is_shown_as_before_until_its_log_is_complete() {
 #[test]
 fn a_page_needs_no_declared_view() {
     let log = [(1, 0, 5)];
-    let mut session = Session::new();
+    let mut session = empty();
     let mut start = start();
     start["definitions"] = "".into();
 

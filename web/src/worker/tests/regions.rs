@@ -4,7 +4,7 @@ use everview_protocol::session::{
 };
 
 use super::super::session::Session;
-use super::{cluster, page, reply};
+use super::{cluster, empty, page, reply};
 
 /// Returns the last state of the regions that was sent.
 fn conflicts(session: &mut Session) -> ConflictsState {
@@ -18,7 +18,7 @@ fn conflicts(session: &mut Session) -> ConflictsState {
 
 #[test]
 fn regions_that_are_parted_have_conflicts_whose_losers_can_be_restored() {
-    let mut session = Session::new();
+    let mut session = empty();
     let ask = |session: &mut Session, request| reply(session, Request::Regions(request));
     ask(&mut session, RegionsRequest::Watch { is_watched: true });
     let step = |text: &str| RegionsRequest::Step { text: text.into() };
@@ -80,7 +80,7 @@ fn once(
 
 #[test]
 fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
-    let mut session = Session::new();
+    let mut session = empty();
     assert_eq!(reply(&mut session, Request::Scenario { text: PARTED.into() }), Reply::Done);
     assert_eq!(
         reply(&mut session, Request::Regions(RegionsRequest::Watch { is_watched: true })),
@@ -138,7 +138,7 @@ fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
         panic!("a script")
     };
     assert!(text.contains(&format!("restore A {number} of {region}\n")), "{text}");
-    let mut again = Session::new();
+    let mut again = empty();
     assert_eq!(reply(&mut again, Request::Scenario { text }), Reply::Done);
     once(&mut again, |cluster, regions| cluster.chaos.queued == 0 && regions.is_agreed);
     let rows = page(&mut again, "rows", None, "account-7");
@@ -155,7 +155,7 @@ fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
 
 #[test]
 fn a_region_that_is_lost_is_not_read_for_a_while_and_then_another_one_is() {
-    let mut session = Session::new();
+    let mut session = empty();
     reply(&mut session, Request::Scenario { text: PARTED.replace("partition A", "kill A") });
     let (lost, regions) = once(&mut session, |cluster, _| cluster.stale_ms.is_some());
     assert_eq!((lost.followed.as_deref(), regions.accepting()), (Some("A"), 2));
@@ -185,7 +185,7 @@ fn a_region_that_is_lost_is_not_read_for_a_while_and_then_another_one_is() {
 
 #[test]
 fn the_last_event_of_each_conflict_is_told_as_a_place_to_stop_at() {
-    let mut session = Session::new();
+    let mut session = empty();
     let text = PARTED.into();
     assert_eq!(reply(&mut session, Request::Scenario { text }), Reply::Done);
     let about =

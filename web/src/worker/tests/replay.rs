@@ -1,6 +1,6 @@
 //! The requests of the replay screen, and playing with a filter.
 
-use everview_protocol::session::{Pace, StreamList};
+use everview_protocol::session::{Filter, Pace, StreamList};
 
 use super::*;
 

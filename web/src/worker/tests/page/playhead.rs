@@ -18,7 +18,7 @@ struct Windows {
 impl Windows {
     fn with_events(count: u64) -> Self {
         let mut windows = Self {
-            session: Session::new(),
+            session: empty(),
             log: (0..count).map(|id| (id, id % 3, 1)).collect(),
             position: None,
             moves: 0,
