@@ -353,6 +353,8 @@ struct ColumnSample {
     /// integer is both.
     points: usize,
     commas: usize,
+    /// Some value begins as numbers do, and is none with either mark.
+    has_near_number: bool,
     /// Some values contain a point, and some a comma.
     has_marks: [bool; 2],
     /// The first value whose point or comma may be a decimal mark or a thousands separator.
@@ -404,6 +406,7 @@ impl ColumnSample {
             [DecimalMark::Point, DecimalMark::Comma].map(|mark| CsvNumber::parse(text, mark));
         self.points += usize::from(numbers[0].is_some());
         self.commas += usize::from(numbers[1].is_some());
+        self.has_near_number |= numbers.iter().all(Option::is_none);
         let has_fraction =
             |number: &CsvNumber<'_>| !number.fraction.is_empty() && number.exponent.is_empty();
         if numbers.iter().all(Option::is_some) && text.contains(['.', ',']) {
@@ -422,13 +425,16 @@ impl ColumnSample {
             || self.addresses == self.values
     }
 
-    /// Returns the decimal mark of the column, if it is clear.
+    /// Returns the decimal mark of the column, if four in five of the numbers that show one agree.
     fn mark(&self) -> Option<DecimalMark> {
-        match (self.points == self.values, self.commas == self.values) {
-            _ if self.is_spelled_code() => None,
-            (true, false) => Some(DecimalMark::Point),
-            (false, true) => Some(DecimalMark::Comma),
-            _ => None,
+        let only_points = self.values - self.commas;
+        let only_commas = self.values - self.points;
+        if self.is_spelled_code() || self.has_near_number || only_points + only_commas == 0 {
+            None
+        } else if only_commas * 4 <= only_points {
+            Some(DecimalMark::Point)
+        } else {
+            (only_points * 4 <= only_commas).then_some(DecimalMark::Comma)
         }
     }
 
@@ -507,6 +513,8 @@ mod tests {
             ("v", &["1,1", "1,10"], "\"1,1\" \"1,10\" "),
             ("v", &["1.1", "1.10.1"], "\"1.1\" \"1.10.1\" "),
             ("cost", &["1.5", "#DIV/0!", "2.5", "3", "4"], "1.5 \"#DIV/0!\" 2.5 3 4 "),
+            ("cost", &["1,5", "2,5", "3.5", "4,5", "5,5"], "1.5 2.5 \"3.5\" 4.5 5.5 "),
+            ("cost", &["1.5", "2,5", "3", "4", "5"], "\"1.5\" \"2,5\" \"3\" \"4\" \"5\" "),
             ("cost", &["1.5", "about 2", "3"], "\"1.5\" \"about 2\" \"3\" "),
             ("app_version", &["1.0", "2.0"], "\"1.0\" \"2.0\" "),
             ("host", &["192.168.100.200"], "\"192.168.100.200\" "),
