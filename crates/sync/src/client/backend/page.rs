@@ -95,7 +95,7 @@ pub(super) enum PageProblem {
     NoProgress,
     #[error(
         "the event with the id `{id}` repeats an earlier id, or exceeds 16 MiB: \
-         if it is stored twice, let `pull` return only the first"
+         if it is stored twice, let `pull` always leave out the copy with the later cursor"
     )]
     NotLogged { id: String },
     #[error("its events have expired, and it has no `start` that returns a state in their place")]
